@@ -124,10 +124,14 @@ def read_inbox_news(
         # Whether a domain is a client or a rival affects the ranking.
         return with_roles(connection, user_id, sorter.keep_selected(events))
 
-    domain_events = AllEvents(domains, span, summed=True)  # New ads are counted, but not loaded.
+    domain_events = AllEvents(domains, span, sum_new_ads=True)
     brand_events = read_brand_events(connection, user_id, span)
     news = read_ranked_news(
-        connection, domain_events, user_id, beside=brand_events, adapt=filter_and_add_roles
+        connection,
+        domain_events,
+        user_id,
+        extra_events=brand_events,
+        prepare_events=filter_and_add_roles,
     )
 
     list_by_domain = sorter.read_lists(news.rows)
@@ -159,7 +163,9 @@ def read_inbox_news(
         pages=page_count,
         later=later_events,
         opening=news.opening(news.rows),
-        began=sorted(news.began, key=lambda event: (-event.day.toordinal(), event.domain.name)),
+        began=sorted(
+            news.tracking_starts, key=lambda event: (-event.day.toordinal(), event.domain.name)
+        ),
     )
 
 

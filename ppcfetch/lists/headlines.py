@@ -75,7 +75,7 @@ def _read_candidates(
         news_filter,
         viewer,
         kinds=REPORTED_KINDS - VOLUME_CHANGE_KINDS,
-        routine=False,
+        with_routine_ads=False,
     )
     # Volume changes, such as launches and stops.
     volume_filter = EventFilter(first_day=earliest - ACTIVE_PERIOD)
@@ -86,7 +86,12 @@ def _read_candidates(
     }
     last_day = max([archive_today(), *checked_on.values()])
     return read_biggest_changes(
-        connection, first_days, last_day, viewer, of_each=_COPY_CHANGES_PER_DOMAIN, beside=events
+        connection,
+        first_days,
+        last_day,
+        viewer,
+        max_rows_per_domain=_COPY_CHANGES_PER_DOMAIN,
+        extra_events=events,
     ).events
 
 

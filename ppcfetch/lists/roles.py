@@ -72,8 +72,8 @@ def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) ->
     """Set the flags by which events are ranked, according to the role of each event's domain.
 
     Warnings about a client come before any news of rivals. An agency that compares Oak with its
-    rivals presumably knows of Oak's own launches and new offers, so those events get `is_known`
-    and rank lower.
+    rivals presumably knows of Oak's own launches and new offers, so those events get
+    `is_known_to_viewer` and rank lower.
     """
     # Roles matter only for copy changes and events that are not routine, so only their domains are
     # looked up.
@@ -87,7 +87,7 @@ def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) ->
     flagged_events = []
     for event in with_clients(events, rivals):
         if event.domain.name in known_clients and _is_deliberate(event):
-            flagged_events.append(replace(event, is_known=True))
+            flagged_events.append(replace(event, is_known_to_viewer=True))
         else:
             flagged_events.append(event)
     return flagged_events

@@ -91,7 +91,7 @@ class Event:
     # Who the advertiser is, in the viewer's eyes.
     verdict: Verdict | None = None
     """Whose account the advertiser is. None if that is unknown, or it is followed directly."""
-    is_owners: bool = True
+    is_by_owner: bool = True
     """Whether the change came from an account that advertises for the domain's owner."""
     payer: str = ""
     """The name of the account that made a copy change for the owner, unless the names match."""
@@ -99,9 +99,9 @@ class Event:
     """Whether it is only a guess that the `payer` works for the owner."""
 
     # What the domain's other checks and events say about this event.
-    is_explained: bool = False
+    is_side_effect: bool = False
     """Whether a volume change implies this: an ending in a stop, or a new phrase in a launch."""
-    has_rough_day: bool = False
+    is_day_approximate: bool = False
     """Whether the copy change is an edit, made at some time between two checks days apart."""
     running_ads: int | None = None
     """The domain's number of running ads at its last check.
@@ -114,22 +114,22 @@ class Event:
     """Whether this is a warning or an unreviewed advertiser at a client of the viewer."""
     is_at_rival: bool = False
     """Whether the viewer follows the domain only as a rival of a client."""
-    is_known: bool = False
+    is_known_to_viewer: bool = False
     """Whether the viewer already knows of this, from earlier news or because a client did it."""
     is_uncertain: bool = False
     """Whether a notification has deferred this copy change, and it is still not confirmed."""
-    is_only_listed: bool = False
+    cannot_lead: bool = False
     """Whether the change must not lead: a stop confirmed in June is no top story in May."""
     found_on: date | None = None
     """The day on which it became news, if it happened before the period for which it is shown."""
 
     # `biggest_changes` loads only a domain's biggest copy changes, and counts the others here.
-    unread: int = 0
+    unloaded_price_changes: int = 0
     """On the biggest of a product feed's price changes, how many others were not loaded."""
     unloaded_net_impact: float = 0
-    """The impact of the price cuts that `unread` counts, minus that of the rises."""
-    more_under: int = 0
-    """How many rows belong beneath this event (see `NewsRow.under`), but were not loaded."""
+    """The impact of the cuts among `unloaded_price_changes`, minus that of the rises."""
+    unloaded_nested_rows: int = 0
+    """How many rows belong beneath this event (see `NewsRow.nested_rows`), but were not loaded."""
 
     @property
     def news_kind(self) -> NewsKind:
@@ -183,7 +183,7 @@ class Event:
     @property
     def is_hidden(self) -> bool:
         """Whether it gets no row of its own. It may still be listed beneath a volume change."""
-        return self.is_explained or self.is_uncertain
+        return self.is_side_effect or self.is_uncertain
 
 
 @dataclass(frozen=True, slots=True)
@@ -201,7 +201,7 @@ class NewsRow(Event):
     """
     steps: Sequence[NewsRow] = ()
     """One offer's successive changes, if it has several: $80 to $60, and then back to $80."""
-    under: Sequence[NewsRow] = ()
+    nested_rows: Sequence[NewsRow] = ()
     """The copy changes listed beneath the row, such as a launch's new offers, the biggest first."""
     later_ads: int = 0
     """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
@@ -211,12 +211,12 @@ class NewsRow(Event):
     """The day on which a stop ended. `merge` knows it only if the return is among its events."""
 
     @property
-    def members(self) -> list[NewsRow]:
+    def single_events(self) -> list[NewsRow]:
         """The single events that the row's sentence covers: all `steps` of all `parts`."""
-        members: list[NewsRow] = []
+        events: list[NewsRow] = []
         for part in self.parts or [self]:
-            members += part.steps or [part]
-        return members
+            events += part.steps or [part]
+        return events
 
     @property
     def latest(self) -> NewsRow:
@@ -226,12 +226,12 @@ class NewsRow(Event):
     @property
     def first_day(self) -> date:
         """The day of the row's earliest event, including those listed beneath it."""
-        return min(event.day for event in (*self.members, *self.under))
+        return min(event.day for event in (*self.single_events, *self.nested_rows))
 
     @property
     def count(self) -> int:
         """The number of the row's parts, including those that were not loaded; at least 1."""
-        return sum(1 + part.unread for part in self.parts or [self])
+        return sum(1 + part.unloaded_price_changes for part in self.parts or [self])
 
     @property
     @override
@@ -258,12 +258,13 @@ class NewsRow(Event):
 class DetailedRow(NewsRow):
     """A news row with the names, phrases and example ads that its sentence needs.
 
-    Its `steps` have their details too. Its `parts` and `under` have none, as there may be hundreds.
+    Its `steps` have their details too. Its `parts` and `nested_rows` have none, as there may be
+    hundreds of them.
     """
 
     steps: Sequence[DetailedRow] = ()
-    opened: Sequence[DetailedRow] = ()
-    """What the row lists when it is expanded: the first `parts` of a copy change, or else `under`.
+    listed_rows: Sequence[DetailedRow] = ()
+    """What an expanded row lists: the first `parts` of a copy change, or the first `nested_rows`.
 
     Of their details, only the phrases are loaded, and their own `steps` have none.
     """
@@ -276,8 +277,8 @@ class DetailedRow(NewsRow):
     advertiser: str = ""
 
     # Example ads.
-    shown: Sequence[StoredAd] = ()
-    old: StoredAd | None = None
+    example_ads: Sequence[StoredAd] = ()
+    old_ad: StoredAd | None = None
     """The ad with the headline from before a change."""
 
     # The phrases of a copy change.

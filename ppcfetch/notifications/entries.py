@@ -33,7 +33,7 @@ _DOT_IN_DOMAIN_PATTERN = re.compile(r"(?<=\w)\.(?=[^\W\d]{2})")
 def to_entry(item: ShownItem) -> NoticeEntry:
     """Return an item's entry, with a link to review its advertiser if that is needed."""
     event, line = item.event, item.line
-    link_text, ending = line.subject, line.rest
+    link_text, ending = line.subject, line.suffix
     path = line.path or path_of(event)
     review_link = None
     is_unreviewed = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None
@@ -55,7 +55,7 @@ def to_entry(item: ShownItem) -> NoticeEntry:
     elif link_text:
         pieces = (DiffSegment(link_text, was=True, now=True),)
     return NoticeEntry(
-        event=line.event,
+        event=line.prefix,
         pieces=pieces,
         rest=ending,
         is_sentence=line.is_sentence,

@@ -77,7 +77,7 @@ def with_item_text(
         suffix = _(" runs {} for {}, and is not reviewed yet").format(
             count_ads(row.ads), isolate_bidi(row.title)
         )
-        line = replace(line, event="", rest=suffix, label=label)
+        line = replace(line, prefix="", suffix=suffix, label=label)
     return ShownItem(
         event=row,
         list_name=item.list_name,

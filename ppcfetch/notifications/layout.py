@@ -148,7 +148,7 @@ def _is_first_report(item: ShownItem) -> bool:
 
 def _lead_sentence(lead: ShownItem, *, opening_list: str) -> str:
     """Return a lead's sentence. It names its list unless that is `opening_list`, named already."""
-    entry = replace(to_entry(lead), rest=lead.line.rest)
+    entry = replace(to_entry(lead), rest=lead.line.suffix)
     sentence = with_one_full_stop(f"{with_domain(lead, entry)}.")
     if lead.line.is_doubted:
         sentence += DOUBT_MARK
@@ -168,7 +168,7 @@ def _lead_links(lead: ShownItem, items: Sequence[ShownItem]) -> tuple[NoticeLink
         label = _("See the {}").format(count_ads(event.ads + event.later_ads))
     elif event.volume_change:
         label = _("See the ads")
-    elif event.shown and not is_routine(event) and not is_price_feed(event):
+    elif event.example_ads and not is_routine(event) and not is_price_feed(event):
         label = _("See the ad")
     elif event.domain.advertiser_id:
         label = _("See the advertiser")
@@ -228,7 +228,7 @@ def _shared_link(item: ShownItem) -> NoticeLink:
     event, domain = item.event, isolate_bidi(item.event.title)
     if item.is_introduction:
         return NoticeLink(f"{isolate_bidi(event.advertiser)} ({domain})", item.line.path)
-    return NoticeLink(f"{domain} +{number(event.ads)}{item.line.rest}", item.line.path)
+    return NoticeLink(f"{domain} +{number(event.ads)}{item.line.suffix}", item.line.path)
 
 
 def _lead_ad(lead: ShownItem) -> AdText | None:
@@ -240,7 +240,7 @@ def _lead_ad(lead: ShownItem) -> AdText | None:
         return None
     if isinstance(event.finding, BrandNews):
         return _suspect_ad_text(event.finding)
-    for ad in event.shown:
+    for ad in event.example_ads:
         if ad.content.words.headline and not is_routine(event) and still_shows(event, ad):
             return _ad_text(ad)
     return None

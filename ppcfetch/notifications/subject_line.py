@@ -79,7 +79,7 @@ def _essential_ending(item: ShownItem) -> str:
     is_single_change = event.volume_change or (event.copy_change and not has_changed_repeatedly)
     if is_single_change or not item.line.is_sentence:
         return ""
-    return item.line.rest
+    return item.line.suffix
 
 
 def _truncate(text: str, length: int) -> str:

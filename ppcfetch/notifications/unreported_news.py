@@ -56,11 +56,14 @@ def read_unreported_news(
         connection,
         AllEvents(followed.with_events, period.event_filter, skipped_until=followed.muted_until),
         user_id,
-        beside=[*deferred_before, *brand_events],  # These are merged and ranked with the others.
-        adapt=partial(_prepare_for_merging, connection, subscription),
+        extra_events=[
+            *deferred_before,
+            *brand_events,
+        ],  # These are merged and ranked with the others.
+        prepare_events=partial(_prepare_for_merging, connection, subscription),
     )
     rows = news.rows
-    events = [*news.stored, *deferred_before]
+    events = [*news.selected_events, *deferred_before]
     deferred_ids: list[int] = []
     if not (subscription.is_json_webhook or period.is_test):
         rows, deferred_ids = _defer(connection, user_id, rows, events)
@@ -69,7 +72,7 @@ def read_unreported_news(
         events=events,
         after_position=_position_before(rows, deferred_before, period),
         deferred_ids=deferred_ids,
-        newly_tracked={tracking_began.domain for tracking_began in news.began},
+        newly_tracked={tracking_began.domain for tracking_began in news.tracking_starts},
     )
 
 
@@ -113,7 +116,7 @@ def _unhide_if_no_other_news(events: Sequence[Event]) -> list[Event]:
         if event.domain in with_news:
             result.append(event)
         else:  # Either of these two marks would make the event hidden.
-            result.append(replace(event, is_explained=False, is_uncertain=False))
+            result.append(replace(event, is_side_effect=False, is_uncertain=False))
     return result
 
 
@@ -127,7 +130,7 @@ def _defer(
     for row in rows:
         if row.id in arrival_ids:
             # A row that is marked as known ranks as minor, so the notification only counts it.
-            current_rows.append(replace(row, is_known=True, parts=()))
+            current_rows.append(replace(row, is_known_to_viewer=True, parts=()))
         else:
             current_rows.append(row)
     reported_ids = _reported_ids(current_rows)
@@ -140,10 +143,10 @@ def _reported_ids(rows: Sequence[NewsRow]) -> set[int]:
     """Return the IDs of the events that the rows report."""
     all_rows = list(rows)
     for row in rows:
-        all_rows += row.under  # The rows listed beneath it, such as a launch's new offers.
+        all_rows += row.nested_rows  # The rows listed beneath it, such as a launch's new offers.
     reported_ids = set()
     for row in all_rows:
-        for event in row.members:  # The events that were merged into the row.
+        for event in row.single_events:  # The events that were merged into the row.
             # Text that was seen on only one day is merely counted, so it is still to be reported.
             if not event.is_single_day:
                 reported_ids.add(event.id)

@@ -67,7 +67,7 @@ def with_webhook_data(draft: Draft, notice: Notice) -> Notice:
 
     findings = []
     for item in draft.items:
-        for event in item.event.members:
+        for event in item.event.single_events:
             if isinstance(event.finding, BrandNews):
                 findings.append(event.finding)
 
@@ -227,7 +227,7 @@ def _event_data(event: DetailedRow) -> _Json:
         data.update(volume_change_data(event, event.volume_change))
     if is_third_party_volume_change(event):
         data["paid_by"] = event.advertiser_id
-    example_ad = event.shown[0] if event.shown else None
+    example_ad = event.example_ads[0] if event.example_ads else None
     return data | {
         "day": event.day.isoformat(),
         "ads": event.ads,
@@ -242,7 +242,7 @@ def _read_wordings(connection: Connection, events: Sequence[Event]) -> Mapping[s
     wording_events = [event for event in events if event.news_kind.webhook_field == _WORDINGS_FIELD]
     wordings: dict[str, list[_Json]] = {}
     for event in with_details(connection, wording_events, MAX_AD_IDS):
-        example_ads = tuple(event.shown)
+        example_ads = tuple(event.example_ads)
         if not example_ads:
             continue
         wording = {
@@ -267,7 +267,7 @@ def _replaced_text(event: DetailedRow) -> str | None:
     """Return the ad text before a change, or None if there is none or it is still advertised."""
     if event.copy_change and event.copy_change.kind is CopyChangeKind.ALSO_ADVERTISED:
         return None
-    return event.old_phrase or quote(event.old) or None
+    return event.old_phrase or quote(event.old_ad) or None
 
 
 def _finding_data(finding: BrandNews) -> _Json:

@@ -34,8 +34,8 @@ def all_row_keys(row: DetailedRow) -> list[str]:
     """Return the current and former keys of a row, and of every event that was merged into it."""
     events: list[Event] = [row, *row.steps]
     if row.copy_change:
-        events += row.opened
-    events += row.members
+        events += row.listed_rows
+    events += row.single_events
 
     keys = []
     for event in events:

@@ -66,6 +66,6 @@ def _legacy_rows(merged_rows: Iterable[NewsRow]) -> Iterator[NewsRow]:
 
         for row in rows:
             change = row.copy_change
-            was_listed = change and row.is_owners and not (change.is_minor or change.is_small)
+            was_listed = change and row.is_by_owner and not (change.is_minor or change.is_small)
             if was_listed or not is_minor(row):
                 yield row

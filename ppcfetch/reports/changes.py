@@ -81,7 +81,7 @@ class RivalChange:
     is_takedown: bool = False
     is_ended_offer: bool = False
     """Whether the row reports that an offer or a temporary price has ended."""
-    is_only_listed: bool = False
+    cannot_lead: bool = False
     """Whether the row belongs to another period too, and must not open this one's report."""
     place: int = 0
     """The row's rank among the changes of all rivals; lower is more important."""
@@ -162,7 +162,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
         rule=rule,
         with_volume_changes=with_volume_changes,
         with_payers=with_payers,
-        of_any_impact=not with_feeds,
+        with_low_impact=not with_feeds,
     )
     # If Google removed a rival's ads before the period, say so too: it explains the figures.
     takedowns = [event for event in read_takedowns(connection, rivals) if event.day < period.first]
@@ -170,8 +170,8 @@ def read_changes(  # noqa: PLR0913 - options with defaults
         connection,
         biggest_events,
         author,
-        beside=takedowns,
-        adapt=lambda events: events_for_client(filter_events(events)),
+        extra_events=takedowns,
+        prepare_events=lambda events: events_for_client(filter_events(events)),
     )
     ranked_events = rank_major_rows(news.rows, with_feeds=with_feeds and with_volume_changes)
     events_by_rival = group_events(ranked_events, lambda event: event.domain)
@@ -189,9 +189,9 @@ def read_changes(  # noqa: PLR0913 - options with defaults
         row = replace(_build_row(event, period, unticked), place=places[event.id])
         rows_by_rival.setdefault(event.domain, []).append(row)
 
-    # `news.further` counts the smaller copy changes that were not even loaded.
+    # `news.unloaded_row_counts` counts the smaller copy changes that were not even loaded.
     unloaded_counts = Counter[str]()
-    for (name, _kind), count in news.further.items():
+    for (name, _kind), count in news.unloaded_row_counts.items():
         unloaded_counts[name] += count
 
     all_changes = []
@@ -280,8 +280,8 @@ def _without_current_count(event: DetailedRow) -> DetailedRow:
 
 def _with_bare_messages(event: DetailedRow) -> DetailedRow:
     """Quote new slogans without the ad text around them, which could reveal an unticked offer."""
-    nested_events = [_with_bare_messages(nested) for nested in event.opened]
-    return replace(event, message_quote="", opened=nested_events)
+    nested_events = [_with_bare_messages(nested) for nested in event.listed_rows]
+    return replace(event, message_quote="", listed_rows=nested_events)
 
 
 def _renamed(event: DetailedRow, names: Mapping[str, str]) -> DetailedRow:
@@ -296,7 +296,7 @@ def _build_row(event: DetailedRow, period: ReportPeriod, unticked: Collection[st
     """Build a row with its nested rows. Its own text omits the unconfirmed and unticked ones."""
     # A volume change has all its copy changes in `under`, and the first few of them again in
     # `opened`, with their texts loaded. Each of those few gets a nested row.
-    nested_events = event.opened if event.under else ()
+    nested_events = event.listed_rows if event.nested_rows else ()
     nested_rows = []
     quotable_events = []
     for nested_event in nested_events:
@@ -308,12 +308,12 @@ def _build_row(event: DetailedRow, period: ReportPeriod, unticked: Collection[st
             quotable_events.append(nested_event)
 
     if len(quotable_events) < len(nested_events):
-        events_without_text = event.under[len(nested_events) :]
+        events_without_text = event.nested_rows[len(nested_events) :]
         event = replace(
             event,
-            under=[*quotable_events, *events_without_text],
-            opened=quotable_events,
-            shown=(),  # The launch's example ads would show the omitted words.
+            nested_rows=[*quotable_events, *events_without_text],
+            listed_rows=quotable_events,
+            example_ads=(),  # The launch's example ads would show the omitted words.
             shared_words="",
         )
 
@@ -336,7 +336,7 @@ def _build_single_row(event: DetailedRow, period: ReportPeriod) -> RivalChange:
         ended_on = None
     if event.kind is Kind.TAKEN_DOWN:
         line = replace(_with_stop_first(line, event, period), is_warning=False)
-        line = line.with_clauses(Clause((), dependencies_of(*event.members)), ())
+        line = line.with_clauses(Clause((), dependencies_of(*event.single_events)), ())
 
     ad_key = None
     if event.has_current_ad and not ended_on:
@@ -354,7 +354,7 @@ def _build_single_row(event: DetailedRow, period: ReportPeriod) -> RivalChange:
         is_doubted=event.is_doubted,
         is_takedown=event.kind is Kind.TAKEN_DOWN,
         is_ended_offer=event.copy_change is not None and event.copy_change.kind in _OFFER_ENDINGS,
-        is_only_listed=event.is_only_listed,
+        cannot_lead=event.cannot_lead,
         impact=impact_of(event),
         key=row_key(event),
         former_keys=all_row_keys(event),
@@ -366,7 +366,7 @@ def _build_single_row(event: DetailedRow, period: ReportPeriod) -> RivalChange:
 
 def _choose_example_ad(event: DetailedRow) -> tuple[str, str, str] | None:
     """Return the key of the first ad whose small card would show the event's whole phrase."""
-    for stored in event.shown:
+    for stored in event.example_ads:
         headline = stored.content.words.headline or ""
         if "{" in headline:
             continue  # The card would show a raw placeholder.
@@ -377,8 +377,8 @@ def _choose_example_ad(event: DetailedRow) -> tuple[str, str, str] | None:
 
 def _topics(event: NewsRow) -> set[int]:
     topics = set()
-    for part in (event, *event.under):
-        for stored_event in part.members:
+    for part in (event, *event.nested_rows):
+        for stored_event in part.single_events:
             if stored_event.copy_change:
                 topics.add(stored_event.copy_change.topic)
     return topics
@@ -386,14 +386,14 @@ def _topics(event: NewsRow) -> set[int]:
 
 def _stored_event_ids(event: DetailedRow) -> list[int]:
     event_ids: set[int] = set()
-    for part in (event, *event.opened):
-        event_ids.update(stored_event.id for stored_event in part.members)
+    for part in (event, *event.listed_rows):
+        event_ids.update(stored_event.id for stored_event in part.single_events)
     return sorted(event_ids)
 
 
 def _new_phrases(event: DetailedRow) -> dict[str, str]:
     phrases = {}
-    for part in (event, *event.steps, *event.opened):
+    for part in (event, *event.steps, *event.listed_rows):
         if part.phrases and not part.away_since:
             phrases[dependencies_of(part)[0]] = sanitise_text(part.phrases[0].text)
     return phrases
@@ -401,7 +401,7 @@ def _new_phrases(event: DetailedRow) -> dict[str, str]:
 
 def _with_stop_first(line: EventText, takedown: DetailedRow, period: ReportPeriod) -> EventText:
     """Reword a takedown to lead with the stop that preceded it, if there was one."""
-    stop = takedown.members[-1]
+    stop = takedown.single_events[-1]
     if stop.volume_change is None or not stop.volume_change.before:
         return line
     date_pattern = "d MMMM" if stop.day.year == period.last.year else "d MMMM y"
@@ -411,9 +411,9 @@ def _with_stop_first(line: EventText, takedown: DetailedRow, period: ReportPerio
     removal = _("Later, {} of its past ads left Google’s archive, which gives no reason.")
     return replace(
         line,
-        event=words,
+        prefix=words,
         subject=count_ads(stop.volume_change.before),
-        rest=_(" had been running"),
+        suffix=_(" had been running"),
         evidence=removal.format(number(takedown.ads)),
         has_days=True,
     )

@@ -237,8 +237,8 @@ def _read_news(
         connection,
         BiggestEvents(limits, period.first, period.last),
         viewer,
-        beside=[event for event in brand_events if event.domain in domains],
-        adapt=partial(with_clients, rivals=set(roles.rivals)),
+        extra_events=[event for event in brand_events if event.domain in domains],
+        prepare_events=partial(with_clients, rivals=set(roles.rivals)),
     )
 
 
@@ -249,8 +249,8 @@ def _choose_opening(
     opening = news.opening(row for row in ranked if row.domain in rivals)
     if opening is not None:
         return opening
-    # A row that `is_only_listed` belongs to another period too, and must not open this one.
-    eligible = [row for row in ranked if not row.is_only_listed]
+    # A row that `cannot_lead` belongs to another period too, and must not open this one.
+    eligible = [row for row in ranked if not row.cannot_lead]
     if not eligible:
         return None
     [detailed] = news.detailed(eligible[:1])
@@ -260,10 +260,10 @@ def _choose_opening(
 def _count_omitted(news: RankedNews, omitted_updates: Sequence[Event]) -> dict[DomainName, int]:
     """Count the updates that no page lists, for each domain with any change; the most first."""
     counts = Counter(row.domain.name for row in omitted_updates)
-    # `news.further` counts the smaller changes that were not even loaded.
-    counts.update(name for name, _kind in news.further.elements())
+    # `news.unloaded_row_counts` counts the smaller changes that were not even loaded.
+    counts.update(name for name, _kind in news.unloaded_row_counts.elements())
     with_minor_changes = {row.domain.name for row in news.rows if is_minor(row)}
-    changed = {*counts, *with_minor_changes, *news.changed}
+    changed = {*counts, *with_minor_changes, *news.domains_with_copy_changes}
     most_first = sorted(changed, key=lambda name: (-counts[name], name))
     return {DomainName(name): counts[name] for name in most_first}
 

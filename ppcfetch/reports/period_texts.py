@@ -77,7 +77,7 @@ def read_found_changes(
         BiggestEvents(limits, period.first, period.last, rule=PeriodRule.FOUND),
         viewer,
         # Every domain that is not a rival is a client, whose warnings rank first.
-        adapt=partial(with_clients, rivals=set(roles.rivals)),
+        prepare_events=partial(with_clients, rivals=set(roles.rivals)),
     )
     biggest_rows, omitted_rows = split_biggest(news.rows, MAX_CHANGES)
     [rows_with_text] = news.detailed(biggest_rows, ads=0)  # A sentence needs no example ads.
@@ -88,8 +88,8 @@ def read_found_changes(
         sentences[row.domain.name].append(_describe_change(row_in_tense, period.last))
 
     omitted_counts = Counter(row.domain.name for row in omitted_rows)
-    # `news.further` counts the smaller changes that were not even loaded.
-    for (name, _kind), count in news.further.items():
+    # `news.unloaded_row_counts` counts the smaller changes that were not even loaded.
+    for (name, _kind), count in news.unloaded_row_counts.items():
         omitted_counts[name] += count
     for name, count in omitted_counts.items():
         sentences[name].append(

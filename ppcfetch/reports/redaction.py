@@ -35,7 +35,7 @@ def redact_events(hidden: HiddenDomains, events: Sequence[Event]) -> list[Event]
         elif event.volume_change:
             # "Elm launched 25 ads" stays. "Ash Ltd launched 25 ads to Elm's site" is dropped.
             kept += without_third_parties([replace(event, payer="")])
-        elif event.copy_change and event.is_owners:
+        elif event.copy_change and event.is_by_owner:
             # "Elm cut a price, paid for by Ash Ltd" becomes "Elm cut a price".
             kept.append(replace(event, payer=""))
     return kept

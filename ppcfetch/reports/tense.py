@@ -14,5 +14,5 @@ def in_tense_of(period: ReportPeriod, row: DetailedRow, *, is_over: bool = False
     """
     if period.last >= archive_today() - DAY and not is_over:
         return row
-    opened = [in_tense_of(period, member, is_over=True) for member in row.opened]
-    return replace(row, is_past=True, opened=opened)
+    listed_rows = [in_tense_of(period, member, is_over=True) for member in row.listed_rows]
+    return replace(row, is_past=True, listed_rows=listed_rows)

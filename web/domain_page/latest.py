@@ -117,7 +117,7 @@ def _event_card(page: DomainPage, event: DetailedRow) -> NewsCard:
     # (" on 15 May"). If they form no sentence, the first part serves as the card's label.
     label = text.label
     if not text.is_sentence:
-        label = text.event.removesuffix(":") or label
+        label = text.prefix.removesuffix(":") or label
 
     first_day, last_day = first_day_of(event), event.latest.day
     if event.copy_change:
@@ -130,13 +130,15 @@ def _event_card(page: DomainPage, event: DetailedRow) -> NewsCard:
     if event.kind is Kind.TAKEN_DOWN:
         url += f"?shown={Shown.EARLIER}#ads"
         if event.ads > 1:
-            text = replace(text, rest=text.rest + _(", counting past ads as well as running ones"))
+            text = replace(
+                text, suffix=text.suffix + _(", counting past ads as well as running ones")
+            )
     elif event.kind is Kind.NEW_ADS and not text.is_warning:
         text = _reword_new_ads(page, text, event.ads, day_count=(last_day - first_day).days + 1)
 
     is_significant = is_update(event)  # Neither a minor change nor routine new ads.
     # A stop that was confirmed only in June is listed for May, but is no top story there.
-    may_lead = not event.is_only_listed
+    may_lead = not event.cannot_lead
     return NewsCard(
         line=text,
         label=label,
@@ -158,7 +160,7 @@ def _reword_new_ads(page: DomainPage, text: EventText, ad_count: int, day_count:
         ending += plural(day_count, " over {} day", " over {} days")
     if ad_count > 1:
         ending += _(", counting any that have ended since")
-    return replace(text, subject=subject, rest=ending)
+    return replace(text, subject=subject, suffix=ending)
 
 
 def _example_ad(page: DomainPage, event: DetailedRow) -> StoredAd | None:
@@ -167,7 +169,7 @@ def _example_ad(page: DomainPage, event: DetailedRow) -> StoredAd | None:
     ads = []
     if event.has_current_ad:
         # `shown` has the event's example ads. Skip those that no longer show what it reports.
-        ads = [ad for ad in latest.shown if still_shows(latest, ad)]
+        ads = [ad for ad in latest.example_ads if still_shows(latest, ad)]
     if event.kind is Kind.ADVERTISER_ACTIVE:
         ads += [stored for stored in page.newest if stored.ad.advertiser_id == event.advertiser_id]
     visible = [ad for ad in ads if ad.content.picture or ad.content.wording]

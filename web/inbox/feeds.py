@@ -130,7 +130,7 @@ def _check_item(entry: FeedEntry, *, is_personal: bool) -> FeedItem:
     ads_by_id = {}
     event_by_ad_id = {}
     for event in entry.events:
-        for ad in event.shown:
+        for ad in event.example_ads:
             ads_by_id[ad.ids] = ad
             event_by_ad_id[ad.ids] = event
     html = render_template(

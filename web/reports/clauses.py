@@ -59,7 +59,7 @@ def summary_clause(domain: DomainName, row: RivalChange, own_words: str) -> Clau
     parts = line.clause.parts
     if row.under and len(row.sentence) > _MAX_SUMMARY_LENGTH:
         # Keep only the first clause. The rival's chapter has the whole sentence.
-        parts = (replace(line, rest=line.rest.partition(";")[0]).sentence,)
+        parts = (replace(line, suffix=line.suffix.partition(";")[0]).sentence,)
     full_stop = "" if str(Clause(parts)).endswith(".") else "."  # A name may end in "Inc.".
     return replace(frame, parts=(*parts, full_stop, DOUBT_MARK if line.is_doubted else ""))
 

@@ -68,7 +68,7 @@ def _top_rows(report: CompetitorReport) -> list[_RivalRow]:
     rows.sort(key=lambda pair: (not edits.is_lead(pair[1]), pair[1].place))
     top_rows: dict[tuple[DomainName, bool], _RivalRow] = {}
     for domain, row in rows:
-        has_summary_sentence = row.sentence and not row.is_only_listed
+        has_summary_sentence = row.sentence and not row.cannot_lead
         is_takedown_in_period = row.is_takedown and (row.day or date.min) >= first_day
         if has_summary_sentence or is_takedown_in_period or edits.is_lead(row):
             top_rows.setdefault((domain, is_mention(row)), (domain, row))

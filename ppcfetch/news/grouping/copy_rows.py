@@ -31,7 +31,7 @@ def fold_wordings(events: Sequence[NewsRow]) -> Iterator[NewsRow]:
             yield event
         else:
             key = _same_change_key(event, event.copy_change, change_ids)
-            groups[event.domain.name, event.is_owners, key].append(event)
+            groups[event.domain.name, event.is_by_owner, key].append(event)
     for group in groups.values():
         yield _as_one_row(group) if len(group) > 1 else group[0]
 
@@ -54,16 +54,16 @@ def fold_price_feeds(rows: Iterable[NewsRow]) -> Iterator[NewsRow]:
     feeds = defaultdict[tuple[str, bool], list[NewsRow]](list)
     for row in rows:
         if _changes_price(row) and has_little_impact(row):
-            feeds[row.domain.name, row.is_owners].append(row)
+            feeds[row.domain.name, row.is_by_owner].append(row)
         else:
             yield row
 
     for feed_rows in feeds.values():
         price_changes = []
         for row in feed_rows:
-            price_changes += [event for event in row.members if _changes_price(event)]
+            price_changes += [event for event in row.single_events if _changes_price(event)]
         # Only a summary can report the further changes that were counted, but not loaded.
-        has_unloaded_changes = any(event.unread for event in price_changes)
+        has_unloaded_changes = any(event.unloaded_price_changes for event in price_changes)
         if len(feed_rows) < MIN_GROUP_SIZE and not has_unloaded_changes:
             yield from feed_rows
             continue
@@ -84,7 +84,7 @@ def fold_earlier_phrases(events: Iterable[NewsRow]) -> Iterator[NewsRow]:
     for event in events:
         is_minor_change = event.copy_change and event.copy_change.is_minor
         if is_minor_change and not event.is_offer and event.is_backfilled:
-            phrases_by_domain[event.domain.name, event.is_owners].append(event)
+            phrases_by_domain[event.domain.name, event.is_by_owner].append(event)
         else:
             yield event
 

@@ -22,7 +22,7 @@ def impact_of(row: Event) -> float:
     """Return the impact of an event or a row; 0 if it is neither a copy nor a volume change."""
     if change := row.volume_change:
         row = as_row(row)
-        return max([_volume_change_impact(row, change), *map(impact_of, row.under)])
+        return max([_volume_change_impact(row, change), *map(impact_of, row.nested_rows)])
     if row.copy_change is None:
         return 0
     if isinstance(row, NewsRow):

@@ -71,17 +71,17 @@ def is_minor(event: Event) -> bool:
     """Return whether a row is unimportant: small, uncertain, a reseller's or already known."""
     if event.finding:
         return False
-    if event.is_known and _are_merged_events_known(event):
+    if event.is_known_to_viewer and _are_merged_events_known(event):
         return True
     if event.copy_change is None:
         return _is_account_reshuffle(event)
-    return event.copy_change.is_minor or not event.is_owners or has_little_impact(event)
+    return event.copy_change.is_minor or not event.is_by_owner or has_little_impact(event)
 
 
 def _are_merged_events_known(event: Event) -> bool:
     if not isinstance(event, NewsRow):
         return True
-    return all(merged.is_known for merged in (*event.members, *event.under))
+    return all(merged.is_known_to_viewer for merged in (*event.single_events, *event.nested_rows))
 
 
 def _is_account_reshuffle(event: Event) -> bool:
@@ -329,7 +329,7 @@ def split_biggest(
 def biggest_change(events: Iterable[NewsRow]) -> NewsRow | None:
     """Return the top copy or volume change that is not minor, for a page's opening sentence."""
     changes = [row for row in events if row.volume_change or row.copy_change]
-    candidates = [row for row in changes if not is_minor(row) and not row.is_only_listed]
+    candidates = [row for row in changes if not is_minor(row) and not row.cannot_lead]
     return min(candidates, key=_rank_key, default=None)
 
 

@@ -36,7 +36,7 @@ def assign_change_ids(events: Iterable[Event]) -> dict[int, int]:
         # Only a copy change that says something about an amount has a `level` of evidence.
         if change is None or not change.old_topic or not change.level:
             continue
-        key = event.domain.name, event.is_owners, change.old_topic, change.topic
+        key = event.domain.name, event.is_by_owner, change.old_topic, change.topic
         previous = latest_by_amounts.get(key)
         if previous and event.day - previous.day <= RECENT_PERIOD:
             change_ids[event.id] = change_ids[previous.id]
@@ -138,7 +138,7 @@ def _build_story(steps: list[NewsRow]) -> NewsRow:
         is_doubted=any(step.is_doubted for step in steps),
         # A story is marked as older than a report's period only if its last step is.
         found_on=last.found_on,
-        is_only_listed=last.is_only_listed,
+        cannot_lead=last.cannot_lead,
     )
 
 

@@ -3,7 +3,7 @@
 When a shop launches 25 ads, we detect a launch, a new advertiser and three new offers. Users should
 see one row, the launch, with the offers listed beneath it. Each function that `ranking.merge` calls
 applies one such rule. Events that share a row's sentence become its `parts`, and those that are
-listed beneath it go into `under`.
+listed beneath it go into `nested_rows`.
 
 A *stop* is the end of all of a domain's ads, and a *return* is their resumption. A *takedown* is
 the removal of almost all of them from Google's archive. An *arrival* is an advertiser becoming
@@ -59,7 +59,7 @@ class NestingWindow:
 
 def is_third_party_volume_change(event: Event) -> bool:
     """Return whether an event is a volume change whose ads are mostly not the domain owner's."""
-    return event.volume_change is not None and not event.is_owners
+    return event.volume_change is not None and not event.is_by_owner
 
 
 def nesting_window(event: Event) -> NestingWindow | None:
@@ -68,7 +68,7 @@ def nesting_window(event: Event) -> NestingWindow | None:
     if event.kind in {Kind.TAKEN_DOWN, Kind.ADS_STOPPED}:
         lookback = ARCHIVE_LAG if change else _TAKEDOWN_LOOKBACK
         return NestingWindow(event.id, event.day - lookback, event.day, of_endings=True)
-    if change is None or not event.is_owners:
+    if change is None or not event.is_by_owner:
         return None
     first, last = volume_change_dates(event.kind, event.day, change)
     only_ads = None
@@ -83,7 +83,7 @@ def without_launching_accounts(events: list[NewsRow]) -> list[NewsRow]:
     """Drop the "new advertiser" event of an account that launched a rival's first ads."""
     launchers = set()
     for event in events:
-        if event.volume_change and event.is_owners and not event.volume_change.before:
+        if event.volume_change and event.is_by_owner and not event.volume_change.before:
             launchers.add((event.domain, event.advertiser_id))
     if not launchers:
         return events
@@ -123,7 +123,7 @@ def fold_third_party_launches(rows: Sequence[NewsRow]) -> list[NewsRow]:
 
 def _absorb(leading_row: NewsRow, other_row: NewsRow) -> NewsRow:
     own_parts = leading_row.parts or [leading_row]
-    return replace(leading_row, parts=[*own_parts, *other_row.members])
+    return replace(leading_row, parts=[*own_parts, *other_row.single_events])
 
 
 def _is_warning(row: Event) -> bool:
@@ -135,7 +135,7 @@ def _reports_same_ads(launch: NewsRow, row: NewsRow) -> bool:
     warns_of_new_ads = row.kind is Kind.NEW_ADS and _is_warning(row)
     if not (row.kind is Kind.ADVERTISER_ACTIVE or warns_of_new_ads):
         return False
-    return any(abs(event.day - launch.day) <= RECENT_PERIOD for event in row.members)
+    return any(abs(event.day - launch.day) <= RECENT_PERIOD for event in row.single_events)
 
 
 def fold_stops(rows: Sequence[NewsRow]) -> list[NewsRow]:
@@ -176,16 +176,16 @@ def nest_copy_changes(rows: Sequence[NewsRow]) -> list[NewsRow]:
 def _with_children(parent: NewsRow, children: Sequence[NewsRow]) -> NewsRow:
     if not children:
         return parent
-    unloaded = sum(part.more_under for part in parent.parts or (parent,))
-    return replace(parent, under=biggest_first(children), more_under=unloaded)
+    unloaded = sum(part.unloaded_nested_rows for part in parent.parts or (parent,))
+    return replace(parent, nested_rows=biggest_first(children), unloaded_nested_rows=unloaded)
 
 
 def _find_parent_id(row: NewsRow, windows: Sequence[NestingWindow]) -> int | None:
     """Return the ID of the row to list a row of copy changes beneath, or None."""
-    if not windows or row.copy_change is None or row.copy_change.is_minor or not row.is_owners:
+    if not windows or row.copy_change is None or row.copy_change.is_minor or not row.is_by_owner:
         return None
     events = [
-        event for event in row.members if event.copy_change and not event.copy_change.is_minor
+        event for event in row.single_events if event.copy_change and not event.copy_change.is_minor
     ]
     # An offer that both began and ended is placed by its beginning.
     beginnings = [event for event in events if not event.away_since]

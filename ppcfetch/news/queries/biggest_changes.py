@@ -36,10 +36,10 @@ from ppcfetch.verdicts.store import AdvertiserKey
 @dataclass(frozen=True, slots=True)
 class _BiggestChanges:
     events: list[Event]
-    """The loaded copy changes and the events passed as `beside`, unordered and not yet merged."""
-    further: Counter[tuple[str, str]] = field(default_factory=Counter)
+    """The loaded copy changes and the caller's `extra_events`, unordered and not yet merged."""
+    unloaded_row_counts: Counter[tuple[str, str]] = field(default_factory=Counter)
     """How many non-minor news rows were not loaded, by (domain, kind of copy change)."""
-    changed: frozenset[str] = frozenset()
+    domains_with_copy_changes: frozenset[str] = frozenset()
     """The domains that have made any copy change, if only a minor one."""
 
 
@@ -49,35 +49,39 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
     last_day: date,
     viewer: int | None,
     *,
-    of_each: int,
-    with_explained: bool = False,
-    beside: Sequence[Event] = (),
-    of_any_impact: bool = False,
+    max_rows_per_domain: int,
+    with_side_effects: bool = False,
+    extra_events: Sequence[Event] = (),
+    with_low_impact: bool = False,
     rule: PeriodRule = PeriodRule.HAPPENED,
 ) -> _BiggestChanges:
     """Return the owners' biggest copy changes from `first_days` to `last_day`, confirmed first.
 
-    - `of_each`: the number of news rows per domain whose copy changes are loaded.
-    - `with_explained`: include offers that ended only because all ads stopped.
-    - `beside`: events that the caller has already loaded, such as launches. Copy changes that are
-      listed beneath them do not count towards `of_each`.
-    - `of_any_impact`: include copy changes of little impact too, except small price changes.
+    - `max_rows_per_domain`: the number of news rows per domain whose copy changes are loaded.
+    - `with_side_effects`: include offers that ended only because all ads stopped.
+    - `extra_events`: events that the caller has already loaded, such as launches. Copy changes that
+      are listed beneath them do not count towards `max_rows_per_domain`.
+    - `with_low_impact`: include copy changes of little impact too, except small price changes.
     - `rule`: whether a change must have happened in the period, or have been found in it.
     """
     is_in_period = _is_in_period_sql(min(first_days.values(), default=last_day), last_day, rule)
     change_days = _read_change_days(connection, first_days, is_in_period)
     if not change_days:
-        return _BiggestChanges(list(beside))
+        return _BiggestChanges(list(extra_events))
 
     names = [domain.name for domain in first_days]
     accounts = _read_owner_accounts(connection, names, change_days, viewer)
-    windows = _read_windows(connection, names, beside, with_explained=with_explained)
+    windows = _read_windows(connection, names, extra_events, with_side_effects=with_side_effects)
     scopes = [
         DomainScope(domain.name, first_day, accounts[domain.name], windows[domain.name])
         for domain, first_day in first_days.items()
     ]
     groups = read_stories(
-        connection, scopes, is_in_period, max_own_rows=of_each, of_any_impact=of_any_impact
+        connection,
+        scopes,
+        is_in_period,
+        max_own_rows=max_rows_per_domain,
+        with_low_impact=with_low_impact,
     )
 
     top_ids = []
@@ -92,9 +96,9 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
             unloaded_by_kind[group.domain, group.kind] += group.story_count
 
     events = []
-    for event in beside:
+    for event in extra_events:
         if event.id in unloaded_by_parent:
-            events.append(replace(event, more_under=unloaded_by_parent[event.id]))
+            events.append(replace(event, unloaded_nested_rows=unloaded_by_parent[event.id]))
         else:
             events.append(event)
     copy_changes = read_events_by_id(connection, top_ids, viewer)
@@ -168,7 +172,11 @@ def _read_owner_accounts(
 
 
 def _read_windows(
-    connection: Connection, domains: Sequence[str], events: Iterable[Event], *, with_explained: bool
+    connection: Connection,
+    domains: Sequence[str],
+    events: Iterable[Event],
+    *,
+    with_side_effects: bool,
 ) -> dict[str, list[NestingWindow]]:
     """Return, by domain, the days whose copy changes go beneath one of `events` or are hidden."""
     windows: dict[str, list[NestingWindow]] = {domain: [] for domain in domains}
@@ -178,7 +186,7 @@ def _read_windows(
         window = nesting_window(event)
         if window:
             windows[event.domain.name].append(window)
-    if not with_explained:
+    if not with_side_effects:
         for stop in read_stops(connection, domains):
             hidden_endings = NestingWindow(
                 HIDDEN_PARENT_ID, stop.last_day - ARCHIVE_LAG, stop.last_day, of_endings=True
@@ -210,7 +218,7 @@ def _with_feed_totals(events: Sequence[Event], feed_groups: Sequence[StoryGroup]
         example = events_by_id[example_ids[group.domain]]
         events_by_id[example.id] = replace(
             example,
-            unread=example.unread + group.price_changes,
+            unloaded_price_changes=example.unloaded_price_changes + group.price_changes,
             unloaded_net_impact=example.unloaded_net_impact + group.net_cut_impact,
         )
     return list(events_by_id.values())

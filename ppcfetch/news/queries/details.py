@@ -74,8 +74,8 @@ def _with_names_and_ads(
             # An advertiser that is followed directly has its ID in place of the domain's name.
             title=names.get(row.domain.name) or row.domain.unicode,
             advertiser=names.get(advertiser_id) or advertiser_id,
-            shown=[ads[key] for key in example_keys if key in ads],
-            old=ads.get(old_ad_key) if old_ad_key else None,
+            example_ads=[ads[key] for key in example_keys if key in ads],
+            old_ad=ads.get(old_ad_key) if old_ad_key else None,
             brand=brands.get(row.domain.name, ""),
             message_quote=quotes.get(row.id, ""),
         )
@@ -125,14 +125,14 @@ def read_ads_by_key(connection: Connection, keys: Collection[AdKey]) -> Mapping[
 def _with_expandable_lists(
     connection: Connection, rows: Sequence[DetailedRow]
 ) -> list[DetailedRow]:
-    """Set `opened`, the events that an expanded row lists. These need only their phrases."""
+    """Set `listed_rows`, the events that an expanded row lists. These need only their phrases."""
     listed_by_row = []
     phrase_keys = set()
     for row in rows:
         if row.copy_change:
             listed = row.parts[:MAX_EXPANDED]
         else:
-            listed = row.under[:MAX_EXPANDED]
+            listed = row.nested_rows[:MAX_EXPANDED]
         listed_by_row.append(listed)
         for event in listed:
             phrase_keys.update(_phrase_keys(event))
@@ -142,7 +142,7 @@ def _with_expandable_lists(
     for row, listed in zip(rows, listed_by_row, strict=True):
         if listed:
             opened = [_with_phrases(DetailedRow.blank(event), phrases) for event in listed]
-            expandable_rows.append(replace(row, opened=opened))
+            expandable_rows.append(replace(row, listed_rows=opened))
         else:
             expandable_rows.append(row)
     return expandable_rows

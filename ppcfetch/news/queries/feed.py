@@ -42,7 +42,7 @@ class FeedPage:
 
 def into_entries(events: Iterable[Event]) -> list[list[Event]]:
     """Return the ranked events of each entry: the urgent entries first, then the latest."""
-    ranked = rank(event for event in events if not event.is_explained)
+    ranked = rank(event for event in events if not event.is_side_effect)
     entries = group_events(
         ranked, lambda event: (event.domain.name, event.check_id, event.known_at)
     )

@@ -1,7 +1,7 @@
 """Avoid announcing one change twice when it is discovered bit by bit. Used by `ranked_news`.
 
 An *update* is news that is important enough to announce. An event that adds little to what the user
-has already been told is marked `is_known`, which demotes it to a minor change. The cases are:
+has already been told is marked `is_known_to_viewer`, which demotes it to a minor change:
 
 - A price cut spreads to the ads of two more towns each day. It is an update once, when its *impact*
   (size times fraction of ads) has become large enough. The later towns are known.
@@ -36,13 +36,13 @@ def with_follow_ups(
     after: int | None,
     viewer: int,
     *,
-    adapt: Callable[[Sequence[Event]], Sequence[Event]] = list,
+    prepare_events: Callable[[Sequence[Event]], Sequence[Event]] = list,
 ) -> list[Event]:
-    """Return the events, with `is_known` set on those that continue an earlier update.
+    """Return the events, marking those that continue an earlier update as known to the viewer.
 
     `after` is the position (serial number) of the last news already reported. If a change only now
-    has enough impact, its earlier events are added to the result. `adapt` marks earlier events as a
-    client's or a rival's, which affects whether they were updates.
+    has enough impact, its earlier events are added to the result. `prepare_events` marks earlier
+    events as a client's or a rival's, which affects whether they were updates.
     """
     events = [_mark_if_late(event) for event in events]
     ids = [event.id for event in events if event.kind is Kind.WORDING_CHANGED or _is_launch(event)]
@@ -55,7 +55,9 @@ def with_follow_ups(
 
     # Launches whose ads have been announced.
     current_ids = {event.id for event in events}
-    reported_events = adapt([event for event in earlier_events if event.id not in current_ids])
+    reported_events = prepare_events(
+        [event for event in earlier_events if event.id not in current_ids]
+    )
     earlier_updates = [event for event in reported_events if is_update(event)]
     known_ids = set()
     for event in events:
@@ -73,7 +75,7 @@ def with_follow_ups(
     marked = []
     for event in events + newly_important:
         if event.id in known_ids:
-            marked.append(replace(event, is_known=True))
+            marked.append(replace(event, is_known_to_viewer=True))
         else:
             marked.append(event)
     return marked
@@ -146,12 +148,12 @@ def _is_launch(event: Event) -> bool:
 
 
 def _mark_if_late(event: Event) -> Event:
-    """Set `is_known` on a volume change that was reported over two weeks after it was certain."""
+    """Demote a volume change that was found over two weeks after it was certain."""
     if event.volume_change is None or event.is_backfilled:
         return event
     certain_on = established_on(event.kind, event.day, event.volume_change)
     if (archive_day(event.known_at) - certain_on).days > CONFIRM_DAYS:
-        return replace(event, is_known=True)
+        return replace(event, is_known_to_viewer=True)
     return event
 
 

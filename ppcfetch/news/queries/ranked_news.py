@@ -37,7 +37,7 @@ class AllEvents:
 
     domains: Collection[DomainName | str]
     span: EventFilter
-    summed: bool = False
+    sum_new_ads: bool = False
     """Whether new ads are only counted, which keeps a long span cheap."""
     skipped_until: Mapping[str, datetime] = field(default_factory=dict)
     """By domain name: skip the events that became known up to this time."""
@@ -59,7 +59,7 @@ class BiggestEvents:
     with_volume_changes: bool = True
     with_payers: bool = True
     """Whether to include the volume changes of third-party advertisers."""
-    of_any_impact: bool = False
+    with_low_impact: bool = False
     """Whether to include copy changes that affect very few ads."""
 
 
@@ -67,11 +67,11 @@ class BiggestEvents:
 class _Selected:
     """The events of a request, before folding. `RankedNews` describes the other fields."""
 
-    stored: Sequence[Event]
+    selected_events: Sequence[Event]
     events: Sequence[Event]
-    """All events to fold: `stored`, the caller's own, and any that were loaded in addition."""
-    further: Counter[tuple[str, str]] = field(default_factory=Counter)
-    changed: frozenset[str] = frozenset()
+    """All events to merge: `selected_events`, the caller's, and any loaded in addition."""
+    unloaded_row_counts: Counter[tuple[str, str]] = field(default_factory=Counter)
+    domains_with_copy_changes: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,13 +80,13 @@ class RankedNews:
 
     _connection: Connection
     rows: Sequence[NewsRow]
-    began: Sequence[Event]
+    tracking_starts: Sequence[Event]
     """The "tracking began" events, which are not among the rows."""
-    stored: Sequence[Event]
+    selected_events: Sequence[Event]
     """The selected events before folding, unordered. For `BiggestEvents`, without copy changes."""
-    further: Counter[tuple[str, str]]
+    unloaded_row_counts: Counter[tuple[str, str]]
     """For `BiggestEvents`: how many rows of copy changes were not loaded, by (domain, kind)."""
-    changed: frozenset[str]
+    domains_with_copy_changes: frozenset[str]
     """For `BiggestEvents`: the domains with any copy change, even a minor one."""
 
     def detailed(self, *sections: Sequence[NewsRow], ads: int = 1) -> list[list[DetailedRow]]:
@@ -107,27 +107,31 @@ def read_ranked_news(
     wanted: AllEvents | BiggestEvents,
     viewer: int,
     *,
-    beside: Sequence[Event] = (),
-    adapt: Callable[[Sequence[Event]], Sequence[Event]] = list,
+    extra_events: Sequence[Event] = (),
+    prepare_events: Callable[[Sequence[Event]], Sequence[Event]] = list,
 ) -> RankedNews:
     """Return the wanted events, folded into rows and ranked for the user with the ID `viewer`.
 
-    `beside` adds events from elsewhere, such as the findings of brand alerts. Before folding,
-    `adapt` may filter the events or mark them, say as a rival's. The default only copies them.
-    `adapt` is also called for earlier news, to tell what the viewer has already been shown.
+    `extra_events` come from elsewhere, such as the findings of brand alerts. Before merging,
+    `prepare_events` may filter the events or mark them, say as a rival's. It is also called for
+    earlier news, to tell what the viewer has already been shown.
     """
     if isinstance(wanted, AllEvents):
-        selected = _select_all(connection, wanted, viewer, beside, adapt=adapt)
+        selected = _select_all(
+            connection, wanted, viewer, extra_events, prepare_events=prepare_events
+        )
     else:
-        selected = _select_biggest(connection, wanted, viewer, beside)
-    events = adapt(selected.events)
+        selected = _select_biggest(connection, wanted, viewer, extra_events)
+    events = prepare_events(selected.events)
     return RankedNews(
         connection,
         rows=merge(event for event in events if event.kind is not Kind.TRACKING_BEGAN),
-        began=[event for event in events if event.kind is Kind.TRACKING_BEGAN],
-        stored=[event for event in selected.stored if event.kind is not Kind.TRACKING_BEGAN],
-        further=selected.further,
-        changed=selected.changed,
+        tracking_starts=[event for event in events if event.kind is Kind.TRACKING_BEGAN],
+        selected_events=[
+            event for event in selected.selected_events if event.kind is not Kind.TRACKING_BEGAN
+        ],
+        unloaded_row_counts=selected.unloaded_row_counts,
+        domains_with_copy_changes=selected.domains_with_copy_changes,
     )
 
 
@@ -137,11 +141,11 @@ def _select_all(
     viewer: int,
     extra_events: Sequence[Event],
     *,
-    adapt: Callable[[Sequence[Event]], Sequence[Event]],
+    prepare_events: Callable[[Sequence[Event]], Sequence[Event]],
 ) -> _Selected:
     span, kinds = wanted.span, {*REPORTED_KINDS, Kind.TRACKING_BEGAN}
     events_in_span = read_events(
-        connection, wanted.domains, span, viewer, kinds=kinds, summed=wanted.summed
+        connection, wanted.domains, span, viewer, kinds=kinds, sum_new_ads=wanted.sum_new_ads
     )
     stored = []
     for event in events_in_span:
@@ -149,7 +153,9 @@ def _select_all(
         if skipped_until is None or event.known_at > skipped_until:
             stored.append(event)
     # Demote events that only continue earlier news.
-    events = with_follow_ups(connection, [*stored, *extra_events], span.after, viewer, adapt=adapt)
+    events = with_follow_ups(
+        connection, [*stored, *extra_events], span.after, viewer, prepare_events=prepare_events
+    )
     return _Selected(stored, events)
 
 
@@ -173,20 +179,20 @@ def _select_biggest(
             dict.fromkeys(domains, wanted.first_day),
             wanted.last_day,
             viewer,
-            of_each=row_limit,
-            with_explained=not wanted.with_volume_changes,
-            beside=events,
-            of_any_impact=wanted.of_any_impact,
+            max_rows_per_domain=row_limit,
+            with_side_effects=not wanted.with_volume_changes,
+            extra_events=events,
+            with_low_impact=wanted.with_low_impact,
             rule=wanted.rule,
         )
         events = biggest.events  # The previous events, and these domains' copy changes.
-        unloaded_rows += biggest.further
-        changed_domains |= biggest.changed
+        unloaded_rows += biggest.unloaded_row_counts
+        changed_domains |= biggest.domains_with_copy_changes
 
     # An offer that ended because all ads stopped is normally listed beneath the stop. Without
     # volume changes there is no row for the stop, so the ending needs a row of its own.
     if not wanted.with_volume_changes:
-        events = [replace(event, is_explained=False) for event in events]
+        events = [replace(event, is_side_effect=False) for event in events]
     if wanted.rule is not PeriodRule.HAPPENED:
         events = [_mark_if_found_late(event, wanted.first_day, wanted.last_day) for event in events]
     return _Selected(stored, events, unloaded_rows, changed_domains)
@@ -202,7 +208,7 @@ def _read_all_but_copy_changes(
 
     def read(span: EventFilter, kinds: Collection[Kind]) -> list[Event]:
         return read_events(
-            connection, domains, span, viewer, kinds=kinds, summed=True, routine=False
+            connection, domains, span, viewer, kinds=kinds, sum_new_ads=True, with_routine_ads=False
         )
 
     found_in_period = EventFilter(found_in=(first, last), with_copy_change=False)
@@ -236,4 +242,4 @@ def _mark_if_found_late(event: Event, first: date, last: date) -> Event:
         return replace(event, found_on=found_on)
     # Only a volume change's sentence always names its day. If another event opened a report,
     # readers would think that it happened in the report's period.
-    return replace(event, found_on=found_on, is_only_listed=True)
+    return replace(event, found_on=found_on, cannot_lead=True)

@@ -54,7 +54,7 @@ def read_rough_days(connection: Connection, ads: Collection[AdKey]) -> Mapping[A
 
 
 def with_rough_days(connection: Connection, events: list[Event]) -> list[Event]:
-    """Set `has_rough_day` on copy changes that an edit of their quoted ad made on a rough day."""
+    """Set `is_day_approximate` on copy changes whose quoted ad was edited on a rough day."""
     quoted_ads = {
         event.id: (event.domain.name, event.advertiser_id or "", event.creative_ids[0])
         for event in events
@@ -66,4 +66,6 @@ def with_rough_days(connection: Connection, events: list[Event]) -> list[Event]:
         ad = quoted_ads.get(event.id)
         return ad is not None and event.changed_on in days_by_ad.get(ad, ())
 
-    return [replace(event, has_rough_day=True) if is_rough(event) else event for event in events]
+    return [
+        replace(event, is_day_approximate=True) if is_rough(event) else event for event in events
+    ]

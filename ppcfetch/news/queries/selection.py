@@ -74,14 +74,14 @@ def read_events(
     viewer: int | None = None,
     *,
     kinds: Collection[Kind] = REPORTED_KINDS,
-    summed: bool = False,
-    routine: bool = True,
+    sum_new_ads: bool = False,
+    with_routine_ads: bool = True,
 ) -> list[Event]:
     """Return the domains' events in a span, unordered. `viewer` is None for anonymous visitors.
 
-    With `summed`, each advertiser's new ads are summed into a few events without ad IDs, which
-    keeps a long span cheap. With `routine=False`, new ads are omitted unless their advertiser
-    became active or is somebody else.
+    With `sum_new_ads`, each advertiser's new ads are summed into a few events without ad IDs, which
+    keeps a long period cheap. Without `with_routine_ads`, new ads are omitted unless their
+    advertiser has just become active, or a user has marked it as "somebody else".
     """
     names = list(map(str, domains))
     if not names:
@@ -90,7 +90,7 @@ def read_events(
     in_span = in_span_sql(of_domains, span, viewer)
     if span.counted_from:
         in_span += t" AND ({is_skipped_sql(of_domains, span, viewer, in_span)}) IS NOT true"
-    if not routine:
+    if not with_routine_ads:
         in_span += t" AND {not_routine_sql(of_domains, in_span)}"
 
     kind_names = list(map(str, kinds))
@@ -98,7 +98,7 @@ def read_events(
         {_SELECT_SQL}
         WHERE {of_domains} AND kind = ANY(CAST({kind_names} AS text[])) AND {in_span}
     """
-    if summed:
+    if sum_new_ads:
         rows = _read_summed_rows(connection, select_events)
     elif kinds == VOLUME_CHANGE_KINDS:
         # Volume changes are few and have their own index, so one query plan suits every domain.
@@ -107,7 +107,7 @@ def read_events(
         rows = run_sql(connection, query, plan_once=True).all()
     else:
         rows = run_sql(connection, select_events).all()
-    return _build_events(connection, rows, viewer, summed=summed)
+    return _build_events(connection, rows, viewer, sum_new_ads=sum_new_ads)
 
 
 def _read_summed_rows(connection: Connection, select_events: Template) -> Sequence[Row[Any]]:
@@ -160,7 +160,7 @@ def _build_events(
     rows: Sequence[Sequence[Any]],
     viewer: int | None,
     *,
-    summed: bool = False,
+    sum_new_ads: bool = False,
 ) -> list[Event]:
     """Convert database rows to events, and add the viewer's verdicts and other derived fields."""
     keys = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows}
@@ -168,7 +168,7 @@ def _build_events(
     accounts = [(domain, account) for domain, account in keys if account not in {None, domain}]
     # Only a user's verdict can make a warning, so summed new ads need no inferred verdict.
     user_verdict_only = set()
-    if summed:
+    if sum_new_ads:
         keys_with_other_events = {
             (row[_DOMAIN], row[_ADVERTISER]) for row in rows if row[_KIND] != Kind.NEW_ADS
         }
@@ -209,7 +209,7 @@ def _build_event(
             derived["payer"] = owner.name
             derived["may_be_reseller"] = owner.may_be_reseller
         elif key in verdicts:  # An unknown or directly followed advertiser counts as the owner.
-            derived["is_owners"] = False
+            derived["is_by_owner"] = False
     return Event(_KINDS_BY_VALUE[kind], domain_names[domain], *other_columns, **derived)
 
 
@@ -224,7 +224,7 @@ def read_volume_changes(
     """Return the volume changes that happened in a period, or were only confirmed in it.
 
     A volume change that thus belongs to two periods may open the report of only one, and has
-    `is_only_listed` set in the other.
+    `cannot_lead` set in the other.
     """
 
     def is_in_period(event: Event) -> bool:
@@ -250,7 +250,7 @@ def read_volume_changes(
         tracked_from = tracking_began.get(event.domain.name, date.min)
         return first <= lead_day(event.kind, event.day, event.volume_change, tracked_from) <= last
 
-    return [replace(event, is_only_listed=not may_open_report(event)) for event in changes]
+    return [replace(event, cannot_lead=not may_open_report(event)) for event in changes]
 
 
 def skips_more_than(

@@ -102,10 +102,10 @@ def read_latest(
     last_mark = max(marks, key=lambda mark: mark.day, default=None)
     if last_mark and last_mark.id not in events_by_id and last_mark.day <= (on or date.max):
         if effective_date(last_mark.kind, last_mark.day) < first_day:
-            rows.append(replace(last_mark, is_only_listed=True))
+            rows.append(replace(last_mark, cannot_lead=True))
         else:
             after_updates = sum(is_update(row) for row in rows)
-            rows.insert(after_updates, replace(last_mark, is_only_listed=False))
+            rows.insert(after_updates, replace(last_mark, cannot_lead=False))
 
     if not rows:
         return (), omitted_count
@@ -202,7 +202,9 @@ def _history_rows(events: Sequence[Event]) -> list[NewsRow]:
     endings, others = [], []
     for event in events:
         # An ending keeps its row if its stop is unconfirmed, or lies before the period.
-        if event.is_explained and any(window and window.includes(event) for window in stop_windows):
+        if event.is_side_effect and any(
+            window and window.includes(event) for window in stop_windows
+        ):
             endings.append(as_row(event))
         else:
             others.append(event)

@@ -77,7 +77,7 @@ def read_stories(
     is_in_period: Template,
     *,
     max_own_rows: int,
-    of_any_impact: bool,
+    with_low_impact: bool,
 ) -> list[StoryGroup]:
     """Return each domain's top stories, and the totals of its other stories that are not minor.
 
@@ -101,7 +101,7 @@ def read_stories(
                 totalled AS ({_totalled_sql()}),
                 steps AS ({_steps_sql()}),
                 stories AS ({_stories_sql()}),
-                placed AS ({_placed_sql(max_own_rows, of_any_impact=of_any_impact)})
+                placed AS ({_placed_sql(max_own_rows, with_low_impact=with_low_impact)})
             SELECT section, parent_id, kind,
                 CASE WHEN is_top THEN event_ids END AS top_event_ids,
                 count(*),
@@ -261,7 +261,7 @@ def _stories_sql() -> Template:
     """
 
 
-def _placed_sql(max_own_rows: int, *, of_any_impact: bool) -> Template:
+def _placed_sql(max_own_rows: int, *, with_low_impact: bool) -> Template:
     """Put each story into a section, and mark the top stories of each section."""
     return t"""
         SELECT *,
@@ -278,7 +278,8 @@ def _placed_sql(max_own_rows: int, *, of_any_impact: bool) -> Template:
         CROSS JOIN LATERAL (
             SELECT CASE
                 WHEN parent_id IS NOT NULL THEN 'under'
-                WHEN impact >= {MIN_IMPACT:literal} OR ({of_any_impact} AND NOT is_small) THEN 'own'
+                WHEN impact >= {MIN_IMPACT:literal} OR ({with_low_impact} AND NOT is_small)
+                    THEN 'own'
                 WHEN price_changes > 0 THEN 'feed'
                 ELSE 'minor'
             END COLLATE "C" AS section

@@ -5,7 +5,7 @@ viewer or on later checks:
 
 - Whose change is it? If a reseller started most of the ads, Oak itself has launched nothing.
 - Does it *explain* another event? When all of Oak's ads stop, its offers end too. Those endings are
-  marked `is_explained`, and get no news rows of their own.
+  marked `is_side_effect`, and get no news rows of their own.
 - What has happened since? A sentence can say how many ads run now, or when a stop ended.
 """
 
@@ -82,7 +82,7 @@ def attribute_volume_changes(
         has_same_advertiser = event.advertiser_id == third_party
         return replace(
             event,
-            is_owners=False,
+            is_by_owner=False,
             advertiser_id=third_party,
             verdict=domain_verdicts.get(third_party),
             creative_ids=event.creative_ids if has_same_advertiser else (),
@@ -160,7 +160,7 @@ def with_running_ads(connection: Connection, events: list[Event]) -> list[Event]
 
 
 def with_explained_endings(connection: Connection, events: list[Event]) -> list[Event]:
-    """Set `is_explained` where an advertiser or a phrase ended because all ads stopped."""
+    """Set `is_side_effect` where an advertiser or a phrase ended because all ads stopped."""
     domains = {event.domain.name for event in events if event.kind in _ENDING_KINDS}
     if not domains:
         return events
@@ -179,14 +179,14 @@ def with_explained_endings(connection: Connection, events: list[Event]) -> list[
         if event.kind is Kind.ADVERTISER_QUIET and not event.is_backfilled:
             stops = [stop for stop in stops if stop.was_reported]
         if any(stop.last_day - ARCHIVE_LAG <= last_shown <= stop.last_day for stop in stops):
-            return replace(event, is_explained=True)
+            return replace(event, is_side_effect=True)
         return event
 
     return [mark_if_explained(event) for event in events]
 
 
 def with_explained_messages(connection: Connection, events: list[Event]) -> list[Event]:
-    """Set `is_explained` on new phrases that a launch will quote once it is confirmed."""
+    """Set `is_side_effect` on new phrases that a launch will quote once it is confirmed."""
     candidates = [event for event in events if _is_phrase_of_launch_size(event)]
     if not candidates:
         return events
@@ -195,7 +195,7 @@ def with_explained_messages(connection: Connection, events: list[Event]) -> list
     for event in candidates:
         activity = activities.get(event.domain.name)
         if activity and activity.may_be_launching(event.day):
-            explained[event.id] = replace(event, is_explained=True)
+            explained[event.id] = replace(event, is_side_effect=True)
     return [explained.get(event.id, event) for event in events]
 
 
@@ -210,7 +210,7 @@ def _is_phrase_of_launch_size(event: Event) -> bool:
 def with_volume_change_details(
     connection: Connection, rows: Sequence[DetailedRow]
 ) -> list[DetailedRow]:
-    """Add what the sentence about each volume change needs. The `shown` ads must be loaded."""
+    """Add what the sentence about each volume change needs. The `example_ads` must be loaded."""
     domains = {row.domain.name for row in rows if row.volume_change}
     if not domains:
         return list(rows)
@@ -230,8 +230,8 @@ def with_volume_change_details(
         advertiser_fraction = advertiser_ads / max(sum(ads_by_advertiser.values()), 1)
         return replace(
             row,
-            shown=distinct_ads(row.shown),
-            shared_words=shared_words(row.shown, row.brand, advertiser_fraction),
+            example_ads=distinct_ads(row.example_ads),
+            shared_words=shared_words(row.example_ads, row.brand, advertiser_fraction),
             running_ads=status.running_ads,
             is_lower_bound=status.is_lower_bound,
             resumed_on=resumed_on,

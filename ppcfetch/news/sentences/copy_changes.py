@@ -139,7 +139,7 @@ def _names_amounts(template: str) -> bool:
 def _actor_name(row: DetailedRow) -> str:
     """Return the brand, or "Summit, which advertises Oak," if the change may not be the owner's."""
     brand = row.brand or row.title
-    account = _possible_reseller(row) if row.is_owners else row.advertiser
+    account = _possible_reseller(row) if row.is_by_owner else row.advertiser
     if not account:
         return brand
     return _("{}, which advertises {},").format(isolate_bidi(account), isolate_bidi(brand))
@@ -147,7 +147,7 @@ def _actor_name(row: DetailedRow) -> str:
 
 def _possible_reseller(row: DetailedRow) -> str:
     """Return a row's `payer`, unless the owner is known to be behind one of its changes."""
-    if all(member.may_be_reseller for member in row.members):
+    if all(member.may_be_reseller for member in row.single_events):
         return row.payer
     return ""
 
@@ -156,7 +156,7 @@ def _paid_for(row: DetailedRow) -> str:
     """Return ", paid for by X" if one account, not named like the owner, made all the changes."""
     if _possible_reseller(row):
         return ""  # The sentence begins with its name.
-    if row.payer and all(member.payer == row.payer for member in row.members):
+    if row.payer and all(member.payer == row.payer for member in row.single_events):
         return _(", paid for by {}").format(isolate_bidi(row.payer))
     return ""
 
@@ -188,7 +188,7 @@ def _unrelated_offers(row: DetailedRow, phrases: Sequence[str]) -> list[str]:
     """Return the other offers in the quoted headline, except those that the row is about too."""
     if not row.phrases or row.old_phrase or is_summary(row):
         return []
-    own_phrases = {sanitise_text(member.phrases[0].text) for member in (row, *row.opened)}
+    own_phrases = {sanitise_text(member.phrases[0].text) for member in (row, *row.listed_rows)}
     headline_phrases = sanitise_text(row.phrases[0].headline).split(QUOTE_JOINER)
     offers = []
     for phrase in phrases:
@@ -202,9 +202,9 @@ def _unrelated_offers(row: DetailedRow, phrases: Sequence[str]) -> list[str]:
 def _describe_others(row: DetailedRow) -> Clause:
     """Describe a row's other events: an example for a summary, or else the other wordings."""
     if is_price_feed(row):
-        if not row.opened or not count_quoted(row):
+        if not row.listed_rows or not count_quoted(row):
             return Clause((_(", each small or in few of its ads"),))
-        biggest = replace(row.opened[0], brand=_("it"))
+        biggest = replace(row.listed_rows[0], brand=_("it"))
         example = describe_copy_change(biggest, biggest.day).clause
         return wrap_clause(_("; for example, {}"), example or Clause())
     if is_summary(row):
@@ -219,7 +219,7 @@ def _root_clause(row: DetailedRow, others: Clause) -> Clause:
     follow, so that it stays valid when the first is withdrawn.
     """
     if is_summary(row):
-        return Clause(dependencies=dependencies_of(*row.members), is_shared=True)
+        return Clause(dependencies=dependencies_of(*row.single_events), is_shared=True)
     if _fits_all_wordings(row):
         return Clause(dependencies=(*dependencies_of(row), *others.dependencies), is_shared=True)
     return Clause(dependencies=dependencies_of(row))
@@ -257,12 +257,12 @@ def _footnote(row: DetailedRow) -> str:
 
 def with_expandable_list(line: EventText, row: DetailedRow) -> EventText:
     """Add to a line the list of merged events that appears when its row is expanded."""
-    if not row.opened:
+    if not row.listed_rows:
         return line
     if row.copy_change:
         total = row.count
     else:  # A volume change or takedown lists the copy changes that came with it.
-        total = len(row.under) + row.more_under
+        total = len(row.nested_rows) + row.unloaded_nested_rows
 
     clauses_by_text = {}
     for member in unquoted_members(row):
@@ -275,8 +275,8 @@ def with_expandable_list(line: EventText, row: DetailedRow) -> EventText:
         label = quote_copy_change(row)
     elif row.copy_change:
         label = plural(total, "{} wording", "{} wordings")
-    elif row.opened[0].away_since:
-        ended = sum(member.count for member in row.under) + row.more_under
+    elif row.listed_rows[0].away_since:
+        ended = sum(member.count for member in row.nested_rows) + row.unloaded_nested_rows
         label = plural(ended, "{} wording ended with it", "{} wordings ended with it")
     else:
         label = plural(total, "{} new wording", "{} new wordings")
@@ -285,7 +285,7 @@ def with_expandable_list(line: EventText, row: DetailedRow) -> EventText:
         folded_label=label,
         folded=list(clauses_by_text),
         folded_clauses=list(clauses_by_text.values()),
-        more_folded=total - len(row.opened),
+        more_folded=total - len(row.listed_rows),
     )
 
 

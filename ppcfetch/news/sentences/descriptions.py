@@ -1,9 +1,9 @@
 """Turn a news row into text and a link, for pages, feeds, notifications, exports and the API.
 
 A user reads "New advertiser: Summit, 14 ads since Thursday", and can click on "Summit". `describe`
-returns that as an `EventText`, which has the words before the link (`event`), the link's text
-(`subject`) and the words after it (`rest`). Volume changes and copy changes have longer sentences,
-which are written by `volume_changes` and `copy_changes`.
+returns that as an `EventText`, which has the words before the link (`prefix`), the link's text
+(`subject`) and the words after it (`suffix`). Volume changes and copy changes have longer
+sentences, which are written by `volume_changes` and `copy_changes`.
 
 Throughout, `today` is None if the text is to be read at an unknown later time, as in a feed. Days
 are then written as dates, never as "Thursday".
@@ -61,7 +61,7 @@ def describe(row: DetailedRow, now: datetime | None = None) -> EventText:
     return replace(
         line,
         is_warning=is_warning(row),
-        label=line.label or line.event.removesuffix(":"),
+        label=line.label or line.prefix.removesuffix(":"),
         path=line.path or path_of(row),
     )
 
@@ -84,7 +84,9 @@ def since_tracking_began(began: date, today: date | None) -> str:
 
 def with_period(line: EventText, period: timedelta, last: date) -> EventText:
     """Append the period in which new ads were counted, such as " in the 7 days to <last>"."""
-    return replace(line, rest=line.rest + _(" in the {} days to {}").format(period.days, day(last)))
+    return replace(
+        line, suffix=line.suffix + _(" in the {} days to {}").format(period.days, day(last))
+    )
 
 
 def quote(ad: StoredAd | None) -> str:
@@ -134,15 +136,15 @@ def _copy_change_line(row: DetailedRow, today: date | None) -> EventText:
     line = describe_copy_change(row, today or archive_today())
     # If only some ads were read, a seemingly new phrase may have run unnoticed in the others.
     if not row.old_phrase:
-        line = replace(line, rest=line.rest + _coverage_caveat(row))
+        line = replace(line, suffix=line.suffix + _coverage_caveat(row))
 
     if is_price_feed(row):
         return replace(line, path=f"{path_of(row)}/history")
     if is_summary(row):
         return replace(line, path=f"{path_of(row)}?shown=active#ads")
     path = _path_of_example_ad(row)
-    if path and row.old and row.old.ad.creative_id != row.shown[0].ad.creative_id:
-        path += f"?before={row.old.ad.creative_id}"
+    if path and row.old_ad and row.old_ad.ad.creative_id != row.example_ads[0].ad.creative_id:
+        path += f"?before={row.old_ad.ad.creative_id}"
     return replace(line, path=path)
 
 
@@ -182,16 +184,16 @@ def _new_ads_line(row: DetailedRow, today: date | None) -> EventText:
     if row.verdict is Verdict.OTHER:
         return _advertiser_line(row, _("Somebody else:"), _(" has {}").format(ads) + when)
     path = f"{path_of(row)}?sort=newest#ads"
-    return EventText(event="", subject=ads, rest=when, label=row.news_kind.label, path=path)
+    return EventText(prefix="", subject=ads, suffix=when, label=row.news_kind.label, path=path)
 
 
 def _headline_line(row: DetailedRow, today: date | None) -> EventText:
     """Describe a stored event that is about an ad's whole headline, and has no `copy_change`."""
     prefix = _default_prefix(row)
     suffix = f", {count_ads(row.ads)}"
-    old_headline = quote(row.old)
+    old_headline = quote(row.old_ad)
     if row.kind is Kind.WORDING_NEW:
-        if row.old:
+        if row.old_ad:
             prefix = _("Reworded:")
         elif row.is_offer:
             prefix = _("Now advertises:")
@@ -206,11 +208,11 @@ def _headline_line(row: DetailedRow, today: date | None) -> EventText:
         if row.is_offer:
             prefix = _("No longer advertises:")
 
-    headline = quote(row.shown[0]) if row.shown else ""
+    headline = quote(row.example_ads[0]) if row.example_ads else ""
     return EventText(
-        event=prefix,
+        prefix=prefix,
         subject=headline or _("(its words are not stored)"),
-        rest=suffix + _coverage_caveat(row),
+        suffix=suffix + _coverage_caveat(row),
         was=old_headline,
         path=_path_of_example_ad(row),
     )
@@ -219,11 +221,11 @@ def _headline_line(row: DetailedRow, today: date | None) -> EventText:
 def _brand_finding_line(row: DetailedRow) -> EventText:
     prefix, finding = _default_prefix(row), row.finding
     if finding is None:
-        return EventText(event=prefix, subject=row.title, path=f"/brands/{row.domain.name}")
+        return EventText(prefix=prefix, subject=row.title, path=f"/brands/{row.domain.name}")
     suffix = f" {finding.claim}"
     if finding.quotation:
         suffix += f": “{finding.quotation}”"
-    return EventText(event=prefix, subject=finding.label, rest=suffix, path=finding.path)
+    return EventText(prefix=prefix, subject=finding.label, suffix=suffix, path=finding.path)
 
 
 def _ad_count_line(row: DetailedRow) -> EventText:
@@ -242,9 +244,9 @@ def _advertiser_line(
     if not row.domain.advertiser_id:
         path += f"?{ad_filter}advertiser={row.advertiser_id}"
     return EventText(
-        event=prefix,
+        prefix=prefix,
         subject=row.advertiser,
-        rest=suffix,
+        suffix=suffix,
         advertiser_id=row.advertiser_id,
         path=f"{path}#ads",
     )
@@ -252,7 +254,7 @@ def _advertiser_line(
 
 def _default_prefix(event: Event) -> str:
     """Return the text before the subject in the kind's template, such as "New advertiser:"."""
-    return fill_template(event.news_kind.sentence, "").event
+    return fill_template(event.news_kind.sentence, "").prefix
 
 
 def _verdict_suffix(event: Event) -> str:
@@ -270,7 +272,7 @@ def _coverage_caveat(event: Event) -> str:
 
 
 def _path_of_example_ad(row: DetailedRow) -> str:
-    if not row.shown:
+    if not row.example_ads:
         return ""
-    ad = row.shown[0].ad
+    ad = row.example_ads[0].ad
     return f"/ads/{ad.advertiser_id}/{ad.creative_id}"

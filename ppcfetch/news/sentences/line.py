@@ -13,15 +13,15 @@ DOUBT_NOTE = _("† Unconfirmed: read from a single picture, so a figure may be 
 
 @dataclass(frozen=True, slots=True)
 class EventText:
-    """An event's text: `event` ("Oak launched"), `subject` ("25 ads"), `rest` (" on 15 May").
+    """An event's text: `prefix` ("Oak launched"), `subject` ("25 ads"), `suffix` (" on 15 May").
 
-    A table row begins with `label` instead of `event`.
+    A table row begins with `label` instead of `prefix`.
     """
 
-    event: str
+    prefix: str
     subject: str = ""
     """The link text: a name, a headline or a number of ads. Often written by an advertiser."""
-    rest: str = ""
+    suffix: str = ""
     was: str = ""
     """What the subject has replaced."""
     advertiser_id: str | None = None
@@ -51,15 +51,19 @@ class EventText:
     folded_clauses: Sequence[Clause] = ()
     """The same for `folded`."""
 
-    def with_clauses(self, frame: Clause, subject: Sequence[str], *rest: str | Clause) -> EventText:
-        """Append `rest` to the text, and build `clause`.
+    def with_clauses(
+        self, root: Clause, subject_dependencies: Sequence[str], *endings: str | Clause
+    ) -> EventText:
+        """Append `endings` to the text, and store the whole sentence as clauses in `clause`.
 
-        `frame` has the dependencies (event keys) of the sentence, `subject` those of the subject.
+        `root` is an empty clause that names the events on which the whole sentence depends.
         """
-        what = Clause((self.subject,), subject, role="subject")
-        prefix = f"{self.event} " if self.event else ""
-        parts = (prefix, what, self.rest, *rest)
-        return replace(self, rest=self.rest + str(Clause(rest)), clause=replace(frame, parts=parts))
+        subject = Clause((self.subject,), subject_dependencies, role="subject")
+        prefix = f"{self.prefix} " if self.prefix else ""
+        parts = (prefix, subject, self.suffix, *endings)
+        return replace(
+            self, suffix=self.suffix + str(Clause(endings)), clause=replace(root, parts=parts)
+        )
 
     @property
     def sentence(self) -> str:
@@ -69,7 +73,7 @@ class EventText:
             subject = isolate_bidi(subject)
         if self.was:
             subject += _(" (was: {})").format(self.was)
-        return f"{self.event} {subject}{self.rest}".strip()
+        return f"{self.prefix} {subject}{self.suffix}".strip()
 
     def __str__(self) -> str:
         if self.is_doubted:

@@ -4,7 +4,7 @@ After "Oak cut a price from $80 to $60", a user may read " for four days, 12 to 
 `steps` are such successive changes of one offer: here the cut, and the return to $80.
 
 An *ending* is a change with `away_since`, the day on which the offer was last seen. A change
-`has_rough_day` if it happened at some time between two checks, so that it was only "noticed on" its
+with `is_day_approximate` happened at some time between two checks, so it was only "noticed on" its
 day. A date includes its year if that differs from the year of `today`.
 """
 
@@ -62,7 +62,7 @@ def describe_older_ad(row: DetailedRow, today: date) -> str:
     change = row.copy_change
     if change is None or not compares_with_older_ad(row):
         return ""
-    if row.has_rough_day:
+    if row.is_day_approximate:
         text = _on_day(row, today)
     else:
         text = _(" (since {})").format(day_in_words(row.day, today))
@@ -73,18 +73,18 @@ def describe_older_ad(row: DetailedRow, today: date) -> str:
             text += _(" (since {})").format(day_in_words(change.old_first_day, today))
     else:
         text += _(", and earlier said {}").format(in_quotes(row.old_phrase))
-        if change.old_last_day and not row.has_rough_day:
+        if change.old_last_day and not row.is_day_approximate:
             text += _(" (until {})").format(day_in_words(change.old_last_day, today))
     return text
 
 
 def describe_timing(row: DetailedRow, today: date) -> str | Clause:
     """Return when an offer was last seen, what became of it, or when an edit was noticed."""
-    if row.away_since and not row.has_rough_day:
+    if row.away_since and not row.is_day_approximate:
         return _(", last seen on {}").format(day_in_words(row.away_since, today))
     if row.steps:
         return _describe_story(row, today)
-    if row.has_rough_day and not is_summary(row) and not compares_with_older_ad(row):
+    if row.is_day_approximate and not is_summary(row) and not compares_with_older_ad(row):
         return _on_day(row, today)
     return ""
 
@@ -96,7 +96,7 @@ def _describe_story(row: DetailedRow, today: date) -> str | Clause:
         return _describe_later_steps(row, row.steps[1:], today)
 
     # The row leads with its second step, so mention the first, a new offer, at the end.
-    if first_step.has_rough_day or may_be_older(first_step):
+    if first_step.is_day_approximate or may_be_older(first_step):
         template = _("; the offer was first seen on {}")
     elif compares_with_older_ad(row):
         template = _("; those words began on {}")
@@ -130,7 +130,7 @@ def _describe_later_steps(
 
 def _describe_duration(row: DetailedRow, next_step: DetailedRow, today: date) -> str:
     """Return " for four days, 12 to 15 January" if an offer or cut simply ended; otherwise ""."""
-    if row.has_rough_day or next_step.has_rough_day:
+    if row.is_day_approximate or next_step.is_day_approximate:
         return ""
     is_cut = row.copy_change is not None and row.copy_change.kind in CUTS
     is_cut_undone = is_cut and next_step.is_restoration
@@ -162,7 +162,7 @@ def _describe_step(step: DetailedRow, today: date) -> str:
 
 def _on_day(event: Event, today: date) -> str:
     """Return " on 3 May", or " (noticed on 3 May)" if the change may be much older."""
-    if event.has_rough_day:
+    if event.is_day_approximate:
         return _(" (noticed on {})").format(day_in_words(event.changed_on, today))
     return _(" on {}").format(day_in_words(event.away_since or event.day, today))
 

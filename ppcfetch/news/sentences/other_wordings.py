@@ -5,7 +5,7 @@ wording, and this module adds "; the same change is in “Tents in York $60”".
 wordings are left for the list that appears when the user expands the row.
 
 A row has one of its `parts` for each wording, and `count` is their number. Text is loaded only for
-the first few: `opened` has those parts, and `variants` has the phrases that follow the first.
+the first few: `listed_rows` has those parts, and `variants` has the phrases that follow the first.
 """
 
 from collections.abc import Iterable, Sequence
@@ -44,11 +44,11 @@ def describe_other_wordings(row: DetailedRow) -> Clause:
 
 
 def count_quoted(row: DetailedRow) -> int:
-    """Return how many of the first events in `row.opened` the row's sentence may quote."""
+    """Return how many of the first events in `row.listed_rows` the row's sentence may quote."""
     if row.copy_change is None:
         return 1 if change_quoted_in_launch(row) else 0
     if is_price_feed(row):
-        has_example = not is_minor(row) and not row.opened[0].is_doubted
+        has_example = not is_minor(row) and not row.listed_rows[0].is_doubted
         return 1 if has_example else 0
     has_too_many_to_quote = bool(row.old_phrase) and row.count > _MAX_QUOTES
     if not row.is_offer or has_too_many_to_quote:
@@ -57,13 +57,13 @@ def count_quoted(row: DetailedRow) -> int:
 
 
 def unquoted_members(row: DetailedRow) -> Sequence[DetailedRow]:
-    """Return the events in `row.opened` that the row's sentence leaves out."""
+    """Return the events in `row.listed_rows` that the row's sentence leaves out."""
     quoted_count = count_quoted(row)
-    remaining = row.opened[quoted_count:]
+    remaining = row.listed_rows[quoted_count:]
     if is_price_feed(row):
         return remaining
     # One quoted headline may hold the phrases of several events.
-    quotations = [member.phrase for member in row.opened[:quoted_count]]
+    quotations = [member.phrase for member in row.listed_rows[:quoted_count]]
     return [member for member in remaining if not _is_quoted_in(member.phrase, quotations)]
 
 
@@ -119,7 +119,7 @@ def _quote_variants(row: DetailedRow) -> Clause:
 
     # Wordings that already appear within a quoted headline do not count towards "3 more".
     quoted_count = len(earlier_phrases)
-    within_quotations = len(row.opened[_MAX_QUOTES:]) - len(unquoted_members(row))
+    within_quotations = len(row.listed_rows[_MAX_QUOTES:]) - len(unquoted_members(row))
     remaining_count = row.count - quoted_count - within_quotations
     if remaining_count:
         words = _("{} more").format(number(remaining_count))

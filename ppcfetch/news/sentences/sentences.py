@@ -47,16 +47,16 @@ def describe_row(row: DetailedRow, now: datetime | None = None) -> EventText:
 
     # Keep the link of the short text, and replace the words before and after it.
     sentence = fill_template(template, short_text.subject, domain=row.title, ads=count_ads(row.ads))
-    before_link, after_link = sentence.event, sentence.rest
+    before_link, after_link = sentence.prefix, sentence.suffix
     if row.finding:  # The short text says how the suspect uses the brand.
-        after_link += short_text.rest
+        after_link += short_text.suffix
     for part in row.parts:
         if part.finding:
             after_link += _(", and {}").format(isolate_bidi(part.finding.claim))
     after_link += describe_later_ads(row)
     says_when = row.kind is Kind.ADVERTISER_QUIET
     return replace(
-        short_text, event=before_link, rest=after_link, is_sentence=True, has_days=says_when
+        short_text, prefix=before_link, suffix=after_link, is_sentence=True, has_days=says_when
     )
 
 

@@ -65,7 +65,7 @@ def describe_volume_change(
     )
     # Record the events on which the words depend, so that a stored report can drop the sentence,
     # or only the offer's clause, if an event is withdrawn.
-    whole_sentence = Clause(dependencies=dependencies_of(*row.members))
+    whole_sentence = Clause(dependencies=dependencies_of(*row.single_events))
     return replace(
         line.with_clauses(whole_sentence, (), draft.suffix, _new_offer_clause(row)),
         label=row.news_kind.label,
@@ -73,16 +73,16 @@ def describe_volume_change(
         is_sentence=True,
         has_days=True,
         evidence=_quote_examples(row),
-        ads=row.shown,
+        ads=row.example_ads,
     )
 
 
 def change_quoted_in_launch(row: DetailedRow) -> DetailedRow | None:
     """Return the launch's biggest new offer or phrase, if it is reliable enough to quote."""
-    # `opened` has the copy changes that are listed beneath the row, the biggest first.
-    if not row.volume_change or not row.opened:
+    # `listed_rows` has the copy changes that are listed beneath the row, the biggest first.
+    if not row.volume_change or not row.listed_rows:
         return None
-    biggest = row.opened[0]
+    biggest = row.listed_rows[0]
     is_ending = biggest.away_since is not None
     if is_ending or biggest.is_doubted or biggest.is_single_day:
         return None
@@ -117,7 +117,7 @@ def volume_change_data(event: DetailedRow, change: VolumeChange) -> dict[str, An
 
 def _describe_launch(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
     suffix = _format_days(row, change, today) + _describe_growth(row, change, today)
-    if not row.is_owners:
+    if not row.is_by_owner:
         template = _third_party_template(row, change, _(" started "))
         return _Draft(template, count_ads(row.ads), suffix)
     template = row.news_kind.sentence
@@ -131,7 +131,7 @@ def _describe_new_format(row: DetailedRow, change: VolumeChange, today: date) ->
     launch = _describe_launch(row, change, today)
     format_names = [_FORMAT_NAMES[name] for name in change.new_formats or change.started]
     formats = format_list(format_names, locale=LOCALE)
-    if not row.is_owners:
+    if not row.is_by_owner:
         remark = _("; the site had no {} ads for at least {} months")
     elif change.new_formats:
         remark = _("; they include its first {} ads in at least {} months")
@@ -142,9 +142,9 @@ def _describe_new_format(row: DetailedRow, change: VolumeChange, today: date) ->
 
 
 def _describe_cutback(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
-    if row.is_owners and row.replaces_stop:
+    if row.is_by_owner and row.replaces_stop:
         template = _("{who} had not stopped, but cut back {what}")
-    elif row.is_owners:
+    elif row.is_by_owner:
         template = row.news_kind.sentence
     elif row.replaces_stop:
         template = _("The ads for {domain} had not stopped, but fell {what}")
@@ -158,7 +158,7 @@ def _describe_cutback(row: DetailedRow, change: VolumeChange, today: date) -> _D
 
     day = day_in_words(row.day, today)
     suffix = _(" after {}, as far as Google’s public archive shows").format(day)
-    if not row.is_owners:
+    if not row.is_by_owner:
         advertiser, ads = isolate_bidi(row.advertiser), number(_advertiser_ads(row, change))
         suffix += _("; {} had paid for {} of the ads that ended").format(advertiser, ads)
     return _Draft(template, link_text, suffix)
@@ -182,7 +182,7 @@ def _describe_stop(row: DetailedRow, change: VolumeChange, today: date) -> _Draf
     if change.before:
         suffix = _("; {} had been running").format(number(change.before))
     advertiser_ads = _advertiser_ads(row, change)
-    if row.advertiser and not row.is_owners and advertiser_ads <= change.before:
+    if row.advertiser and not row.is_by_owner and advertiser_ads <= change.before:
         advertiser = isolate_bidi(row.advertiser)
         suffix += _(", and {} had paid for {} of those").format(advertiser, number(advertiser_ads))
     return _Draft(template, link_text, suffix)
@@ -192,7 +192,7 @@ def _describe_return(row: DetailedRow, change: VolumeChange, today: date) -> _Dr
     ads = count_ads(row.ads)
     if row.is_correction:
         return _Draft(_("{who} had not stopped: the archive was late in listing {what}"), ads, "")
-    if row.is_owners:
+    if row.is_by_owner:
         template = row.news_kind.sentence
     elif row.advertiser:
         template = _third_party_template(row, change, _(" began to run "))
@@ -257,10 +257,10 @@ def _describe_growth(row: DetailedRow, change: VolumeChange, today: date) -> str
     if change.after <= change.before or row.is_lower_bound:  # Minimums make a poor comparison.
         return ""
     is_current = not row.is_past and (today - row.day).days <= LOOKBACK_DAYS
-    if row.is_owners and row.running_ads == change.after and is_current:
+    if row.is_by_owner and row.running_ads == change.after and is_current:
         before = number(change.before) if change.before else _("none")
         return _(", and now runs {} instead of {}").format(count_ads(change.after), before)
-    if row.is_owners:
+    if row.is_by_owner:
         template = _(", and went from {} to {}")
     else:
         template = _(", taking the site from {} to {}")
@@ -277,14 +277,16 @@ def _quote_examples(row: DetailedRow) -> str:
     """Quote the text that most ads share, or else example headlines, avoiding repetition."""
     listed_phrases = []
     if change_quoted_in_launch(row):
-        listed_phrases = [offer.phrase for offer in row.opened]
+        listed_phrases = [offer.phrase for offer in row.listed_rows]
 
     is_already_listed = any(row.shared_words.strip("…") in phrase for phrase in listed_phrases)
     if row.shared_words and not is_already_listed:
         return _("Most say “{}”").format(isolate_bidi(row.shared_words))
 
     quotations = []
-    for headline in dict.fromkeys(sanitise_text(ad.content.words.headline) for ad in row.shown):
+    for headline in dict.fromkeys(
+        sanitise_text(ad.content.words.headline) for ad in row.example_ads
+    ):
         if not headline or headline == row.brand:
             continue
         if any(headline in phrase or phrase in headline for phrase in listed_phrases):

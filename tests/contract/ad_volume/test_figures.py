@@ -119,7 +119,7 @@ def test_several_new_formats_are_told_with_all_the_ads_that_their_link_opens(riv
 
     [line] = rival.lines()
     assert line.subject == "6 video, 4 image and 2 text ads"
-    assert "they include its first image and video ads" in line.rest
+    assert "they include its first image and video ads" in line.suffix
     assert "format" not in line.path
 
 
@@ -173,7 +173,7 @@ def test_a_stop_after_a_cutback_has_the_ads_that_were_left(rival):
 
     cutback, stop = rival.lines()
     assert cutback.subject == "from 12 to 6 running ads"
-    assert stop.rest == "; 6 had been running"
+    assert stop.suffix == "; 6 had been running"
     assert stop.path.endswith(ended_between(rival, -33, -30))
 
 
@@ -263,4 +263,4 @@ def test_a_correction_does_not_credit_the_owner_with_a_newcomers_launch(rival):
 
     rival.sweep()
 
-    assert [line.event for line in rival.lines()] == ["Shoes Outlet started"]
+    assert [line.prefix for line in rival.lines()] == ["Shoes Outlet started"]

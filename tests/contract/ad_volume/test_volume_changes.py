@@ -165,7 +165,7 @@ def test_a_return_and_a_launch_of_one_week_are_one_row(rival):
         "ads_resumed",
         "ads_launched",
     ]
-    assert [line.event for line in rival.lines()[1:]] == ["Shoes came back and launched"]
+    assert [line.prefix for line in rival.lines()[1:]] == ["Shoes came back and launched"]
 
 
 @pytest.mark.parametrize(
@@ -195,9 +195,9 @@ def test_a_launch_of_another_account(rival, name, older_ads, verdict, *, is_cred
 
     [line] = rival.lines()
     if is_credited:
-        assert (line.event, line.subject) == ("Shoes launched", "42 text ads")
+        assert (line.prefix, line.subject) == ("Shoes launched", "42 text ads")
     else:
-        assert line.event.startswith(name)
+        assert line.prefix.startswith(name)
         assert f" started 40 of 42 ads for {SHOES} on {rival.date(-5)}, taking the" in str(line)
 
 

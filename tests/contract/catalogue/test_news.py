@@ -256,7 +256,7 @@ STRANGER = {"advertiser_id": "AR07", "advertiser_name": "Summit Resale"}
 
 
 def told(catalogue, days):
-    return [f"{one.event} {one.subject}".strip() for one in since(catalogue, days).lines]
+    return [f"{one.prefix} {one.subject}".strip() for one in since(catalogue, days).lines]
 
 
 def mark(engine):

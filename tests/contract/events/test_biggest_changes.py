@@ -68,7 +68,7 @@ def show(shop, ads, read_ads=None):
 def outline(row):
     kind, under = (
         row.copy_change.kind if row.copy_change else row.kind,
-        len(row.under) + row.more_under,
+        len(row.nested_rows) + row.unloaded_nested_rows,
     )
     return row.id, kind, row.count, tuple(one.id for one in row.steps), under
 
@@ -90,11 +90,14 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_
         every = merge([*acts, *moves])
         read = partial(read_biggest_changes, connection, {DomainName(SHOES): first}, last, None)
         major = [one for one in every if not is_minor(one)]
-        cuts = {most: read(of_each=most, beside=acts) for most in range(1, len(major) + 1)}
+        cuts = {
+            most: read(max_rows_per_domain=most, extra_events=acts)
+            for most in range(1, len(major) + 1)
+        }
 
     [feed] = filter(is_price_feed, every)
     assert feed.count > 3
-    assert any(len(one.under) > MAX_EXPANDED for one in major) is with_act
+    assert any(len(one.nested_rows) > MAX_EXPANDED for one in major) is with_act
     assert any(one.is_single_day for one in moves)
     assert any(one.steps for one in major)
     assert any(one.parts for one in major)
@@ -105,7 +108,7 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_
         biggest = [one for one in major if one not in unlimited][:most]
         wanted = [one for one in major if one in (*unlimited, *biggest)]
         assert list(map(outline, first)) == list(map(outline, wanted))
-        assert len(first) + cut.further.total() == len(major)
+        assert len(first) + cut.unloaded_row_counts.total() == len(major)
         [counted] = filter(is_price_feed, merged)
         assert (counted.count, impact_of(counted)) == (feed.count, pytest.approx(impact_of(feed)))
 
@@ -139,7 +142,8 @@ def test_endings_that_a_stop_explains_take_no_place_and_are_not_counted(shop):
     with shop.engine.connect() as connection:
         asked = connection, {DomainName(SHOES): shop.at(-29).date()}, shop.at(0).date(), None
         cuts = [
-            read_biggest_changes(*asked, of_each=2, with_explained=one) for one in (False, True)
+            read_biggest_changes(*asked, max_rows_per_domain=2, with_side_effects=one)
+            for one in (False, True)
         ]
 
-    assert [(len(one.events), one.further.total()) for one in cuts] == [(0, 0), (8, 0)]
+    assert [(len(one.events), one.unloaded_row_counts.total()) for one in cuts] == [(0, 0), (8, 0)]

@@ -42,8 +42,8 @@ def test_rows_are_folded_and_ranked_and_get_details_only_when_they_are_shown(con
     ]
     assert [[one.phrase[-4:] for one in own] for own in sections] == [["£200"], [], [" £45"]]
     assert news.opening(news.rows) == sections[-1][0]
-    assert [one.kind for one in news.began] == [Kind.TRACKING_BEGAN]
-    assert Kind.TRACKING_BEGAN not in {one.kind for one in (*news.rows, *news.stored)}
+    assert [one.kind for one in news.tracking_starts] == [Kind.TRACKING_BEGAN]
+    assert Kind.TRACKING_BEGAN not in {one.kind for one in (*news.rows, *news.selected_events)}
 
 
 def test_a_reader_adapts_events_before_they_are_folded(connection):
@@ -52,7 +52,7 @@ def test_a_reader_adapts_events_before_they_are_folded(connection):
     def without_first(events):
         return [one for one in events if one.id != first]
 
-    news = read_ranked_news(connection, EVERYTHING, VIEWER, adapt=without_first)
+    news = read_ranked_news(connection, EVERYTHING, VIEWER, prepare_events=without_first)
 
     assert [one.count for one in cuts(news)] == [2, 1]
 
@@ -62,9 +62,9 @@ def test_skipped_events_are_left_out_but_not_those_beside_them(connection):
     until = max(one.known_at for one in (*every.stored, *every.began))
     skipping = replace(EVERYTHING, skipped_until={SHOES: until})
 
-    news = read_ranked_news(connection, skipping, VIEWER, beside=cuts(every)[1:])
+    news = read_ranked_news(connection, skipping, VIEWER, extra_events=cuts(every)[1:])
 
-    assert (news.rows, news.began, news.stored) == (cuts(every)[1:], [], [])
+    assert (news.rows, news.tracking_starts, news.selected_events) == (cuts(every)[1:], [], [])
 
 
 def test_moves_beyond_the_biggest_are_counted(shop, connection):
@@ -73,4 +73,7 @@ def test_moves_beyond_the_biggest_are_counted(shop, connection):
     news = read_ranked_news(connection, wanted, VIEWER)
 
     assert [one.count for one in cuts(news)] == [3]
-    assert (news.further, news.changed) == ({(SHOES, "price_cut"): 1}, {SHOES})
+    assert (news.unloaded_row_counts, news.domains_with_copy_changes) == (
+        {(SHOES, "price_cut"): 1},
+        {SHOES},
+    )

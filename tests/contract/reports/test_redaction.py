@@ -120,12 +120,12 @@ PRICE_CUT = {"copy_change": CopyChange(CopyChangeKind.PRICE_CUT, 1, 1)}
 @pytest.mark.parametrize(
     ("advertiser", "kind", "details", "advertiser_and_payer"),
     [
-        ("Coupons", Kind.ADS_LAUNCHED, VOLUME | {"is_owners": False}, ("Coupons", "Coupons")),
-        ("Ash Ltd", Kind.ADS_LAUNCHED, VOLUME | {"is_owners": False}, None),
-        ("Ash Ltd", Kind.ADS_STOPPED, VOLUME | {"is_owners": False}, (None, "")),
+        ("Coupons", Kind.ADS_LAUNCHED, VOLUME | {"is_by_owner": False}, ("Coupons", "Coupons")),
+        ("Ash Ltd", Kind.ADS_LAUNCHED, VOLUME | {"is_by_owner": False}, None),
+        ("Ash Ltd", Kind.ADS_STOPPED, VOLUME | {"is_by_owner": False}, (None, "")),
         ("Agency", Kind.ADS_LAUNCHED, VOLUME, ("Agency", "")),
         ("Agency", Kind.WORDING_CHANGED, PRICE_CUT, ("Agency", "")),
-        ("Ash Ltd", Kind.WORDING_CHANGED, PRICE_CUT | {"is_owners": False}, None),
+        ("Ash Ltd", Kind.WORDING_CHANGED, PRICE_CUT | {"is_by_owner": False}, None),
         ("Agency", Kind.ADVERTISER_ACTIVE, {}, None),
     ],
 )

@@ -85,7 +85,7 @@ def test_a_cut_in_many_towns_is_one_row_but_single_for_programs(site, ada, rival
     assert texts(ada, "/lists/5", ROWS) == texts(ada, "/watch", ROWS)
     assert (said["csv"], said[f"/domains/{SHOES}/history"]) == (12, 12)
     assert "'more_wordings': 2" in read["webhook"]
-    assert row.line.rest == "; the same change is in 11 other ads"
+    assert row.line.suffix == "; the same change is in 11 other ads"
     assert (row.line.note, len(row.line.folded), row.line.more_folded) == ("12 ads", 9, 2)
     assert texts(ada, "/watch", ".members summary") == ["12 wordings"]
     assert read["text"].count("Clear Aligners") == 1
@@ -417,7 +417,7 @@ def test_a_wording_with_both_amounts_is_not_called_cut(rival):
 
     [row] = reported(rival)
 
-    assert row.line.rest == "; that amount is also new in “Kettles From £60”"
+    assert row.line.suffix == "; that amount is also new in “Kettles From £60”"
     assert not row.line.folded
 
 

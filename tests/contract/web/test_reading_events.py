@@ -164,4 +164,4 @@ def test_summing_in_the_database_changes_no_sentence(site):
         store(site, Kind.NEW_ADS, THEIRS, days_ago=days, fetch_id=4 - days)
 
     assert sentences(site) == ["New advertiser: Summit Resale, 1 ad", "7 new ads"]
-    assert sentences(site, summed=True) == sentences(site)
+    assert sentences(site, sum_new_ads=True) == sentences(site)

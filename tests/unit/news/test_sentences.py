@@ -81,13 +81,13 @@ def test_a_move_is_a_sentence_with_the_rival_first(was, now, sentence):
 
 
 def test_a_reseller_is_named_in_place_of_the_rival():
-    event = change("Tents $80", "Tents $60", is_owners=False, advertiser="Voucher Fox")
+    event = change("Tents $80", "Tents $60", is_by_owner=False, advertiser="Voucher Fox")
 
     assert str(describe(event)).startswith("Voucher Fox, which advertises Quillbase, cut a price")
 
 
 def test_words_from_right_to_left_cannot_swap_the_amounts():
-    event = change("Tents $80", "Tents $60", is_owners=False, advertiser="شركة النور")
+    event = change("Tents $80", "Tents $60", is_by_owner=False, advertiser="شركة النور")
 
     assert str(describe(event)).count("\u2068") == str(describe(event)).count("\u2069") > 0
 
