@@ -235,13 +235,14 @@ def read_exhibits(connection: Connection, case: Case, ads: Sequence[str]) -> Seq
     # One row per requested ad, with its content and quote. An ad can be stored under both its
     # advertiser and a domain; the domain's copy is preferred, because it shows where the ad leads.
     exhibits_query = t"""
-        SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}, hit.word, hit.quote, hit.from_picture
+        SELECT selected.*, advertisers.name, {CONTENT_COLUMNS},
+            hit.word, hit.quote, hit.from_picture
         FROM unnest(CAST({list(ads)} AS text[])) WITH ORDINALITY AS wanted (id, place)
         CROSS JOIN LATERAL (
             SELECT * FROM ads WHERE advertiser_id = {case.suspect.name} AND creative_id = wanted.id
             ORDER BY domain = {case.suspect.name}, last_fetch_id DESC LIMIT 1
-        ) kept
-        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        ) selected
+        LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         LEFT JOIN brand_ads hit
             ON (hit.alert_id, hit.advertiser_id, hit.creative_id)
                 = ({case.alert_id}, {case.suspect.name}, wanted.id)

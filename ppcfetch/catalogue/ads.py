@@ -5,8 +5,8 @@ token*, which names the last ad that the visitor saw, and `list_ads` returns the
 `ad_scan` builds the SQL that finds them, at the same cost however many ads the domain has.
 
 Other modules that select ads use `STORED_AD_COLUMNS`, `CONTENT_COLUMNS` and `JOIN_CONTENT_SQL` with
-`stored_ad`. Their query must give the selected ads the alias `kept`. The join then adds their text
-as `said`, and their pictures as `seen`.
+`stored_ad`. Their query must give its ads the alias `selected`. The join then adds their text
+as `content`, and their pictures as `image`.
 """
 
 import base64
@@ -57,34 +57,39 @@ _TOKEN_PART_COUNT = 4
 _UNREAD_CONTENT = StoredContent()
 
 STORED_AD_COLUMNS = t"""
-kept.domain, kept.advertiser_id, kept.creative_id, kept.format, kept.first_shown, kept.last_shown,
-kept.days_shown, kept.preview_kind, kept.preview_url, kept.preview_width, kept.preview_height,
-kept.first_fetch_id, kept.last_fetch_id, kept.changed_fetch_id
+selected.domain, selected.advertiser_id, selected.creative_id, selected.format,
+selected.first_shown, selected.last_shown, selected.days_shown, selected.preview_kind,
+selected.preview_url, selected.preview_width, selected.preview_height, selected.first_fetch_id,
+selected.last_fetch_id, selected.changed_fetch_id
 """
-"""The columns of `ads`, under the alias `kept`, that `stored_ad` needs."""
+"""The columns of `ads`, under the alias `selected`, that `stored_ad` needs."""
 
 CONTENT_COLUMNS = t"""
-said.state, said.problem, said.source, said.headline, said.description, said.display_url,
-said.business, said.call_to_action, said.sitelinks, said.landing_url, said.language, said.video_id,
-said.look, said.wording, said.countries, said.platforms, said.looked_up, said.picture_text,
-said.read_by, said.unread, seen.hash, seen.width, seen.height,
-CAST(said.earlier -> -1 ->> 'until' AS timestamptz) AS edited_at
+content.state, content.problem, content.source, content.headline, content.description,
+content.display_url, content.business, content.call_to_action, content.sitelinks,
+content.landing_url, content.language, content.video_id, content.look, content.wording,
+content.countries, content.platforms, content.looked_up, content.picture_text, content.read_by,
+content.unread, image.hash, image.width, image.height,
+CAST(content.earlier -> -1 ->> 'until' AS timestamptz) AS edited_at
 """
-"""The text and picture columns that `stored_ad` needs. They require `JOIN_CONTENT_SQL`."""
+"""The text and picture columns that `stored_ad` needs. They require `JOIN_CONTENT_SQL`.
 
-# OFFSET 0 forces one index look-up per ad, because the planner cannot know that `kept` is small.
+`earlier` is a JSON array of the ad's former texts, so its last item says when the ad was edited.
+"""
+
+# OFFSET 0 forces one index look-up per ad, because the planner cannot know how few they are.
 JOIN_CONTENT_SQL = t"""
 LEFT JOIN LATERAL (
     SELECT * FROM ad_content
-    WHERE domain = kept.domain AND advertiser_id = kept.advertiser_id
-        AND creative_id = kept.creative_id
+    WHERE domain = selected.domain AND advertiser_id = selected.advertiser_id
+        AND creative_id = selected.creative_id
     OFFSET 0
-) said ON true
+) content ON true
 LEFT JOIN LATERAL (
-    SELECT hash, width, height FROM pictures WHERE hash = said.picture OFFSET 0
-) seen ON true
+    SELECT hash, width, height FROM pictures WHERE hash = content.picture OFFSET 0
+) image ON true
 """
-"""Joins the ads in `kept` to their text (alias `said`) and their picture (alias `seen`)."""
+"""Joins the ads in `selected` to their text (alias `content`) and their picture (alias `image`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -216,9 +221,9 @@ def read_ad_records(
         SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS} FROM (
             SELECT * FROM ads WHERE advertiser_id = {advertiser_id} AND creative_id = {creative_id}
             ORDER BY domain LIMIT {_MAX_DOMAINS}
-        ) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        ) selected LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         {JOIN_CONTENT_SQL}
-        ORDER BY kept.domain
+        ORDER BY selected.domain
     """
     rows = run_sql(connection, query, plan_once=True).all()
     if not rows:
@@ -235,12 +240,12 @@ def _read_rows(
     """
     select_with_content = t"""
         {scan.with_clause_sql()}
-        SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}
-        FROM ({select_ads}) kept
-        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        SELECT selected.*, advertisers.name, {CONTENT_COLUMNS}
+        FROM ({select_ads}) selected
+        LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         {JOIN_CONTENT_SQL}
         WHERE {condition}
-        ORDER BY {scan.sort_column} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
+        ORDER BY {scan.sort_column} DESC NULLS LAST, selected.advertiser_id, selected.creative_id
     """
     return run_sql(connection, select_with_content).all()
 

@@ -70,12 +70,12 @@ def fill_domain_page(
         connection, domain, as_of, count=max_advertisers, also=_always_listed_ids(newest, as_of)
     )
     # Leave out the advertisers who had no ads yet on the page's day.
-    payers = tuple(advertiser for advertiser in advertisers if advertiser.figures.held > 0)
+    payers = tuple(advertiser for advertiser in advertisers if advertiser.figures.total > 0)
 
     figures = read_figures(connection, domain, as_of)
     active_payers = count_active_payers(connection, domain, as_of, advertisers)
     months: Mapping[date, int] = {}
-    if page.complete:  # The domain has a complete check.
+    if page.last_complete:  # The domain has a complete check.
         months = read_months(connection, domain, as_of)
     activity = read_activity(connection, [domain]).get(domain.name)
 
@@ -87,7 +87,7 @@ def fill_domain_page(
 
     # Find the new ads that only repeat the text of an older ad.
     new_ads = [stored for stored in newest if as_of.is_new(stored.ad.first_shown)]
-    new_since = start_of(as_of.recent + timedelta(days=1))
+    new_since = start_of(as_of.new_cutoff + timedelta(days=1))
     repeats = read_repeats(connection, new_ads, new_since)
 
     page = replace(
@@ -104,7 +104,7 @@ def fill_domain_page(
     )
 
     # The page of an advertiser also lists the domains that its ads lead to.
-    named_domains = page.named
+    named_domains = page.named_domains
     if domain.advertiser_id:
         named_domains = read_named_domains(connection, domain.advertiser_id, as_of)
 
@@ -114,7 +114,7 @@ def fill_domain_page(
     else:
         matching_ads = read_matching_ads(connection, page, query, count)
     matching_ads = replace(matching_ads, absences=read_absences(connection, query, as_of))
-    return replace(page, named=named_domains, choice=matching_ads)
+    return replace(page, named_domains=named_domains, matches=matching_ads)
 
 
 def _read_current_as_of(connection: Connection, page: DomainPage) -> AsOf:
@@ -148,7 +148,7 @@ def read_extra_third_parties(
     # The other active advertisers that any user marked as third parties.
     select_marked = t"""
         SELECT advertiser_id FROM domain_advertisers
-        WHERE domain = {page.domain.name} AND last_shown > {end_of(as_of.quiet)}
+        WHERE domain = {page.domain.name} AND last_shown > {end_of(as_of.active_cutoff)}
             AND advertiser_id <> ALL({listed_ids})
             AND advertiser_id = ANY(ARRAY(
                 SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = {page.domain.name}
@@ -164,7 +164,7 @@ def read_extra_third_parties(
     )
     third_parties = []
     for advertiser in advertisers:
-        has_ads = advertiser.figures.held > 0
+        has_ads = advertiser.figures.total > 0
         if advertiser.verdict is Verdict.OTHER and has_ads:
             third_parties.append(advertiser)
     return third_parties
@@ -174,7 +174,7 @@ def read_recent_payer_ids(connection: Connection, domain: DomainName, as_of: AsO
     """Return the IDs of all advertisers of the last 30 days, most recently shown first."""
     select_active = t"""
         SELECT advertiser_id FROM domain_advertisers
-        WHERE domain = {domain.name} AND last_shown > {end_of(as_of.quiet)}
+        WHERE domain = {domain.name} AND last_shown > {end_of(as_of.active_cutoff)}
         ORDER BY last_shown DESC, advertiser_id
     """
     return run_sql(connection, select_active).scalars().all()
@@ -188,8 +188,8 @@ def as_of_page(page: DomainPage, on: date | None = None) -> AsOf:
     """
     if on is not None:
         return AsOf.past(on)
-    if page.complete and page.complete.checked_at:
-        return AsOf(archive_day(page.complete.checked_at))
+    if page.last_complete and page.last_complete.checked_at:
+        return AsOf(archive_day(page.last_complete.checked_at))
     return AsOf(archive_day(page.now))
 
 

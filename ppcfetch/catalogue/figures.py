@@ -3,11 +3,11 @@
 A page says "40 active ads, 5 new, 2 gone quiet". Such counts refer to one day, usually that of the
 last complete check. `AsOf` holds that day, and derives three cut-off days from it. For 31 May:
 
-| An ad is   | if it was                                | Cut-off days                   |
-| ---------- | ---------------------------------------- | ------------------------------ |
-| new        | first shown after 24 May                 | `recent`, 7 days earlier       |
-| active     | last shown after 1 May                   | `quiet`, 30 days earlier       |
-| gone quiet | last shown after 24 April, but by 1 May  | `quieter`, 37 days earlier     |
+| An ad is   | if it was                                | Cut-off day                      |
+| ---------- | ---------------------------------------- | -------------------------------- |
+| new        | first shown after 24 May                 | `new_cutoff`, 7 days earlier     |
+| active     | last shown after 1 May                   | `active_cutoff`, 30 days earlier |
+| gone quiet | last shown after 24 April, but by 1 May  | `quiet_cutoff`, 37 days earlier  |
 
 So last week's active ads, plus the new, minus those gone quiet, give today's active ads.
 
@@ -67,7 +67,7 @@ _NEW_CATEGORIES = (Shown.NEW, *_ACTIVE_CATEGORIES)
 class Figures:
     """The number of ads in each category, as of one day."""
 
-    held: int = 0
+    total: int = 0
     """All stored ads that had started by that day."""
     active: int = 0
     new: int = 0
@@ -89,14 +89,14 @@ class Figures:
             Shown.ACTIVE: self.active,
             Shown.NEW: self.new,
             Shown.QUIET: self.quiet,
-            Shown.EARLIER: self.held - self.active,
-            Shown.ALL: self.held,
+            Shown.EARLIER: self.total - self.active,
+            Shown.ALL: self.total,
         }
         return counts[shown]
 
     def __add__(self, other: Figures) -> Figures:
         return Figures(
-            held=self.held + other.held,
+            total=self.total + other.total,
             active=self.active + other.active,
             new=self.new + other.new,
             quiet=self.quiet + other.quiet,
@@ -151,18 +151,18 @@ class AsOf:
         return cls(day, until=day)
 
     @cached_property
-    def recent(self) -> date:
+    def new_cutoff(self) -> date:
         """The cut-off for new ads, which were first shown after this day."""
         return max(self.day - RECENT_PERIOD, self.removed_on or date.min)
 
     @cached_property
-    def quiet(self) -> date:
+    def active_cutoff(self) -> date:
         """The cut-off for active ads, which were last shown after this day."""
         return max(self.day - ACTIVE_PERIOD, self.removed_on or date.min)
 
     @cached_property
-    def quieter(self) -> date:
-        """The cut-off for ads gone quiet: last shown after this day, but not after `quiet`."""
+    def quiet_cutoff(self) -> date:
+        """Ads have gone quiet if last shown after this day, but not after `active_cutoff`."""
         week_ago = self.day - RECENT_PERIOD
         # Ads that were taken down count as gone quiet for only a week.
         if self.removed_on and self.removed_on <= week_ago:
@@ -182,11 +182,11 @@ class AsOf:
         last_day = archive_day(ad.last_shown) if ad.last_shown else date.min
         if first_day > self.until:
             return ()
-        if last_day <= self.quieter:
+        if last_day <= self.quiet_cutoff:
             return _EARLIER_CATEGORIES
-        if last_day <= self.quiet:
+        if last_day <= self.active_cutoff:
             return _QUIET_CATEGORIES
-        if first_day > self.recent:
+        if first_day > self.new_cutoff:
             return _NEW_CATEGORIES
         return _ACTIVE_CATEGORIES
 
@@ -206,19 +206,21 @@ class AsOf:
                 just_before = running.since - timedelta.resolution  # `last_after` is exclusive.
                 return Bounds(last_after=just_before, listing=running.listing)
             case Shown.NEW:
-                return Bounds(first_after=end_of(self.recent))
+                return Bounds(first_after=end_of(self.new_cutoff))
             case Shown.ACTIVE:
-                return Bounds(last_after=end_of(self.quiet))
+                return Bounds(last_after=end_of(self.active_cutoff))
             case Shown.QUIET:
-                return Bounds(last_after=end_of(self.quieter), last_until=end_of(self.quiet))
+                return Bounds(
+                    last_after=end_of(self.quiet_cutoff), last_until=end_of(self.active_cutoff)
+                )
             case Shown.EARLIER:
-                return Bounds(last_until=end_of(self.quiet))
+                return Bounds(last_until=end_of(self.active_cutoff))
             case Shown.ALL:
                 return Bounds()
 
     def is_new(self, first_shown: datetime | None) -> bool:
         """Return whether an ad that was first shown at this time counts as new."""
-        return first_shown is not None and archive_day(first_shown) > self.recent
+        return first_shown is not None and archive_day(first_shown) > self.new_cutoff
 
 
 @dataclass(frozen=True, slots=True)
@@ -226,24 +228,27 @@ class Cutoffs:
     """The cut-off days of an `AsOf`. Each is a date, or SQL that gives one."""
 
     until: date | Template
-    recent: date | Template
-    quiet: date | Template
-    quieter: date | Template
+    new_cutoff: date | Template
+    active_cutoff: date | Template
+    quiet_cutoff: date | Template
 
 
 def total_ads_sql(until: date) -> Template:
-    """Return SQL for `Figures.held`. It needs the `ad_days` rows of all days."""
+    """Return SQL for `Figures.total`. It needs the `ad_days` rows of all days."""
     return t"coalesce(sum(started) FILTER (WHERE day <= {until}), 0)"
 
 
 def recent_counts_sql(cutoffs: AsOf | Cutoffs) -> Template:
     """Return SQL for the active, new and quiet counts. It needs only recent rows of `ad_days`."""
-    until, recent, quiet, quieter = cutoffs.until, cutoffs.recent, cutoffs.quiet, cutoffs.quieter
-    shown_lately = t"coalesce(sum(ended) FILTER (WHERE day > {quiet}), 0)"
+    until, new_cutoff = cutoffs.until, cutoffs.new_cutoff
+    active_cutoff, quiet_cutoff = cutoffs.active_cutoff, cutoffs.quiet_cutoff
+    shown_lately = t"coalesce(sum(ended) FILTER (WHERE day > {active_cutoff}), 0)"
     # Ads that started after `until` are ignored. All of them are among those shown lately.
     started_later = t"coalesce(sum(started) FILTER (WHERE day > {until}), 0)"
-    new = t"coalesce(sum(started) FILTER (WHERE day > {recent} AND day <= {until}), 0)"
-    gone_quiet = t"coalesce(sum(ended) FILTER (WHERE day > {quieter} AND day <= {quiet}), 0)"
+    new = t"coalesce(sum(started) FILTER (WHERE day > {new_cutoff} AND day <= {until}), 0)"
+    gone_quiet = t"""
+        coalesce(sum(ended) FILTER (WHERE day > {quiet_cutoff} AND day <= {active_cutoff}), 0)
+    """
     return t"""
         CAST({shown_lately} - {started_later} AS bigint) AS active,
         CAST({new} AS bigint) AS new,
@@ -269,13 +274,13 @@ def read_figures(
     connection: Connection, domain: DomainName, as_of: AsOf, advertiser_id: str = ALL_ADVERTISERS
 ) -> Mapping[AdFormat, Figures]:
     """Return the figures of a domain, or of one of its advertisers, by format."""
-    week_ago, recent = as_of.day - RECENT_PERIOD, as_of.recent
+    week_ago, new_cutoff = as_of.day - RECENT_PERIOD, as_of.new_cutoff
     count_by_format = t"""
-        SELECT format, CAST({total_ads_sql(as_of.until)} AS bigint) AS held,
+        SELECT format, CAST({total_ads_sql(as_of.until)} AS bigint) AS total,
             {recent_counts_sql(as_of)},
             -- These two days differ only after a takedown within the last week.
             CAST(
-                coalesce(sum(started) FILTER (WHERE day > {week_ago} AND day <= {recent}), 0)
+                coalesce(sum(started) FILTER (WHERE day > {week_ago} AND day <= {new_cutoff}), 0)
             AS bigint) AS new_before_takedown
         FROM ad_days
         WHERE domain = {domain.name} AND advertiser_id = {advertiser_id}
@@ -285,7 +290,7 @@ def read_figures(
     for row in run_sql(connection, count_by_format):
         ad_format = FORMATS_BY_CODE.get(row.format, AdFormat.UNKNOWN)
         figures = Figures(
-            held=row.held,
+            total=row.total,
             active=row.active,
             new=row.new,
             quiet=row.quiet,

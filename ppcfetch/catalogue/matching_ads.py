@@ -348,7 +348,7 @@ class _NewestAdsReader:
         if category is Shown.NEW:
             ads = self._newest(AdSort.FIRST_SHOWN)
         elif category in {Shown.QUIET, Shown.EARLIER}:
-            ads = self._newest(AdSort.LAST_SHOWN, until=self.as_of.quiet)
+            ads = self._newest(AdSort.LAST_SHOWN, until=self.as_of.active_cutoff)
         else:
             ads = recent
         if len(ads) < self.batch_size:

@@ -64,7 +64,7 @@ def read_progress(connection: Connection, domain: DomainName, lease: timedelta) 
         ads=row.ads,
         advertiser_count=row.advertisers,
         checks=tuple(checks),
-        complete=complete,
+        last_complete=complete,
         waiting=waiting,
         previews=PreviewProgress(pool=previews_pool, is_looking_up=row.is_looking_up),
         backlog=read_backlog(connection, [domain.name]),

@@ -134,7 +134,7 @@ def _read_representatives(
         return []
     advertiser_ids = [outline.advertiser_id for outline in outlines]
     creative_ids = [outline.ids[0] for outline in outlines]
-    # The imported fragments expect the ads under the name `kept`.
+    # The imported fragments expect the ads under the name `selected`.
     query = t"""
         SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
         FROM unnest(CAST({advertiser_ids} AS text[]), CAST({creative_ids} AS text[]))
@@ -144,9 +144,9 @@ def _read_representatives(
             WHERE domain = {domain.name} AND advertiser_id = ad.advertiser
                 AND creative_id = ad.creative
             OFFSET 0
-        ) kept
+        ) selected
         LEFT JOIN LATERAL (
-            SELECT name FROM advertisers WHERE advertiser_id = kept.advertiser_id OFFSET 0
+            SELECT name FROM advertisers WHERE advertiser_id = selected.advertiser_id OFFSET 0
         ) advertisers ON true
         {JOIN_CONTENT_SQL}
     """
@@ -168,7 +168,9 @@ def placeholder_ad(domain: DomainName, outline: Outline) -> StoredAd:
     )
     content = StoredContent(
         state=ContentState(outline.state),
-        words=Words(outline.headline, display_url=outline.named, landing_url=outline.landing_url),
+        words=Words(
+            outline.headline, display_url=outline.named_domain, landing_url=outline.landing_url
+        ),
         wording=outline.wording,
         countries=None if outline.countries is None else tuple(outline.countries),
         platforms=None if outline.platforms is None else tuple(outline.platforms),

@@ -123,7 +123,7 @@ class Catalogue:
     def require_checked(self, domain: DomainName) -> None:
         """Raise NotFound unless a check has found a target's ads, or has found that it has none."""
         page = self.state(domain)
-        if page.ads or page.complete:
+        if page.ads or page.last_complete:
             return
         # The checks of domains may have found an advertiser's ads.
         if domain.advertiser_id and self.advertiser(domain.name).ads:

@@ -59,7 +59,7 @@ def read_older_ads(connection: Connection, queries: Collection[WordingQuery]) ->
     started_before = [query.before for query in queries]
     shown_after = [query.after for query in queries]
     # For each query: one older ad with the same headline, or else the candidates closest in length.
-    # The imported fragments expect the ads under the name `kept`.
+    # The imported fragments expect the ads under the name `selected`.
     statement = t"""
         SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
         FROM unnest(
@@ -84,8 +84,8 @@ def read_older_ads(connection: Connection, queries: Collection[WordingQuery]) ->
                 )
                 LIMIT {MAX_SIMILAR_ADS:literal}
             )
-        ) kept
-        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        ) selected
+        LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         {JOIN_CONTENT_SQL}
     """
     return [stored_ad(row) for row in run_sql(connection, statement, plan_once=True)]

@@ -57,8 +57,8 @@ class SameAds:
         return (creative_id for stored in self.ads for creative_id in stored.ids)
 
     @property
-    def face(self) -> StoredAd:
-        """The representative ad: the newest with a picture, or else simply the newest."""
+    def representative(self) -> StoredAd:
+        """The ad to display for the group: the newest with a picture, or else simply the newest."""
         for stored in self.ads:
             if stored.content.picture:
                 return stored
@@ -67,7 +67,7 @@ class SameAds:
     @property
     def content(self) -> StoredContent:
         """The text and picture of the representative ad."""
-        return self.face.content
+        return self.representative.content
 
     @property
     def first_shown(self) -> datetime | None:
@@ -128,7 +128,7 @@ def by_card(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
     groups: dict[Hashable, list[Outline]] = defaultdict(list)
     known_hashes: dict[Hashable, list[int]] = defaultdict(list)
     for ad in ads:
-        origin = (ad.advertiser_id, ad.format, ad.named)
+        origin = (ad.advertiser_id, ad.format, ad.named_domain)
         appearance: Hashable
         if ad.wording is not None:
             appearance = (ad.wording, _numbers_in(ad.headline))

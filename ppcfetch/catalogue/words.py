@@ -101,9 +101,9 @@ def advise_on_check(page: DomainPage) -> str:
 
 def describe_unsorted_listing(page: DomainPage) -> str:
     """Explain that an unsorted listing rules out short checks; return "" if it is sorted."""
-    if page.complete is None:
+    if page.last_complete is None:
         return ""
-    if not any(check and check.is_out_of_order for check in (page.latest, page.complete)):
+    if not any(check and check.is_out_of_order for check in (page.latest, page.last_complete)):
         return ""
     return _(
         "The archive lists these ads out of order. While that lasts, each check has to read all of"

@@ -222,8 +222,8 @@ def _read_example_ads(
             CAST({domains} AS text[]), CAST({advertiser_ids} AS text[]),
             CAST({creative_ids} AS text[])
         ) WITH ORDINALITY AS wanted (domain, id, creative, row_number)
-        CROSS JOIN LATERAL ({best_candidate}) kept
-        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        CROSS JOIN LATERAL ({best_candidate}) selected
+        LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         {JOIN_CONTENT_SQL}
     """
     examples: list[StoredAd | None] = [None] * len(wanted_ads)

@@ -143,7 +143,7 @@ def _build_advertisers(
             row.advertiser_id,
             row.name,
             row.ads,
-            Figures(held=row.ads, active=row.active),
+            Figures(total=row.ads, active=row.active),
             row.first_shown,
             row.last_shown,
             elsewhere=tuple(map(DomainName, row.elsewhere)),

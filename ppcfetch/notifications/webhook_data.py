@@ -247,7 +247,7 @@ def _read_wordings(connection: Connection, events: Sequence[Event]) -> Mapping[s
             continue
         wording = {
             # `face` is the ad that represents a group of ads with the same text.
-            "text": event.phrase or quote(SameAds(example_ads).face),
+            "text": event.phrase or quote(SameAds(example_ads).representative),
             "replaces": _replaced_text(event),
             "ads": len(example_ads),
             "move": _copy_change_kind(event),

@@ -61,7 +61,7 @@ def _active_on(day: date, days: Sequence[tuple[date, int, int]], taken_down: dat
 
     Each entry of `days` is (date, ads first shown, ads last shown).
     """
-    cutoff = AsOf(day, day, taken_down if taken_down <= day else None).quiet
+    cutoff = AsOf(day, day, taken_down if taken_down <= day else None).active_cutoff
     active = 0
     for when, started, ended in days:
         if when > cutoff:

@@ -190,20 +190,20 @@ def _read_example_rows(
             FROM ranked_in_format
         ),
         -- JOIN_CONTENT_SQL expects this name.
-        kept AS (
+        selected AS (
             SELECT *, row_number() OVER (
                 PARTITION BY is_new
                 ORDER BY run_time DESC NULLS LAST, rank_in_advertiser, {newest_first}
             ) AS final_rank
             FROM ranked_in_advertiser
         )
-        SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}, totals.*
+        SELECT selected.*, advertisers.name, {CONTENT_COLUMNS}, totals.*
         FROM (
             SELECT count(*) AS sampled_ads, count(*) FILTER (WHERE has_words) AS ads_with_words
             FROM sampled_ads
         ) totals
-        LEFT JOIN kept ON final_rank <= {MAX_EXAMPLE_ADS:literal}
-        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        LEFT JOIN selected ON final_rank <= {MAX_EXAMPLE_ADS:literal}
+        LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         {JOIN_CONTENT_SQL}
         ORDER BY final_rank
     """
@@ -253,4 +253,4 @@ def _in_period_sql(period: ReportPeriod) -> Template:
 
 def _distinct_ads(rows: Sequence[Row[Any]]) -> list[StoredAd]:
     """Return one ad from each group of ads that would share a card."""
-    return [group.face for group in group_into_cards(stored_ad(row) for row in rows)]
+    return [group.representative for group in group_into_cards(stored_ad(row) for row in rows)]

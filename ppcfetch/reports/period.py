@@ -119,7 +119,7 @@ class ReportPeriod:
         # such cut-offs are the same day.
         before = self.day_before
         return recent_counts_sql(
-            Cutoffs(until=self.last, recent=before, quiet=before, quieter=before)
+            Cutoffs(until=self.last, new_cutoff=before, active_cutoff=before, quiet_cutoff=before)
         )
 
 

@@ -73,9 +73,9 @@ def _advertiser_totals(page: DomainPage) -> AllAds:
             NamedDomain(
                 domain=row.domain.name, active=row.active, ads=row.ads, is_exact=row.is_exact
             )
-            for row in page.named.rows
+            for row in page.named_domains.rows
         ],
-        domains_known=page.named.ads,
+        domains_known=page.named_domains.ads,
     )
 
 

@@ -60,7 +60,7 @@ def list_ads(arguments: AdChoice) -> Answer:
         return Answer(lines=[describe_checks(page), page.extent.note], url=domain_url(query.domain))
 
     selection = PageSelection(query)
-    wordings = most_frequent_wordings(page.choice.outlines)
+    wordings = most_frequent_wordings(page.matches.outlines)
     listed = load_ad_groups(page, wordings[arguments.start :][:MAX_ITEMS])
     heading = f"{query.domain.name}: {gallery_heading(page, selection)}"
     if query.period:

@@ -108,7 +108,7 @@ def _describe_ads(ads: Sequence[StoredAd]) -> list[str]:
     for domain, domain_ads in ads_by_domain.items():
         items = []
         for group in group_into_cards(domain_ads):
-            ad = group.face.ad
+            ad = group.representative.ad
             payer = quote(ad.advertiser_name or ad.advertiser_id, MAX_NAME_LENGTH)
             items.append(f"- {domain}, paid by {payer}: {describe_wording(group)}")
         first_items.append(items[0])

@@ -242,14 +242,14 @@ def _describe_forecast(forecast: Forecast) -> str:
 
 def _describe_ads_so_far(page: DomainPage, check: Check) -> str:
     """Count the new ads, or all ads found if earlier checks may have missed old ones."""
-    if page.complete and not page.extent.is_lower_bound:
+    if page.last_complete and not page.extent.is_lower_bound:
         return plural(check.new, "{} new ad so far.", "{} new ads so far.")
     return _("{} so far, the most recently shown first.").format(count_ads(check.found))
 
 
 def _running_headline(page: DomainPage, check: Check) -> str:
     """Say whether this is a first check, and give the archive's total unless it is exceeded."""
-    if page.complete:
+    if page.last_complete:
         return _("Checking again.")
     if check.total is None or check.found > check.total.upper:
         return _("First check.")

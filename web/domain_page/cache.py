@@ -120,12 +120,12 @@ def page_cache() -> PageCache:
 
 def data_version(page: DomainPage) -> object:
     """Return a value that changes whenever the data below the page's status bar changes."""
-    return page.revision, page.checks, page.complete, page.now.date(), archive_day(page.now)
+    return page.revision, page.checks, page.last_complete, page.now.date(), archive_day(page.now)
 
 
 def _weight(page: DomainPage) -> int:
     """Estimate the memory that a page takes, in units of one ad."""
-    matches, outlines = page.choice, page.choice.outlines
+    matches, outlines = page.matches, page.matches.outlines
     collections = (page.payers, page.newest, matches.ads, matches.at_other_times)
     id_count = sum(len(outline.ids) for outline in outlines) + len(outlines) * _IDS_PER_OUTLINE
     return _BASE_WEIGHT + sum(map(len, collections)) + id_count // _IDS_PER_AD

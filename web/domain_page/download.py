@@ -35,7 +35,7 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
         raise InvalidFilter(_("A download cannot look back at a past day. Use “from” and “to”."))
     ad_ids = None
     if query.country or query.place:  # country and landing page are known only for some ads
-        outlines = services().catalogue.domain_page(query, outlined=True).choice.outlines
+        outlines = services().catalogue.domain_page(query, outlined=True).matches.outlines
         ad_ids = [ad_id for outline in outlines for ad_id in outline.ids]
     ad_query = list_query(query, None)
     cohort = Cohort.parse(request.args)

@@ -1,7 +1,7 @@
 """Build the status bar of a domain page between checks: how the last one ended, and when.
 
 For example: "Checked 2 hours ago: 6 new ads since 27 December.", or "The check failed."
-`page.latest` is the newest check, and `page.complete` the newest that read to the last page.
+`page.latest` is the newest check, and `page.last_complete` the newest that read to the last page.
 `freshness` calls this module and adds the button.
 """
 
@@ -46,7 +46,7 @@ def agreement_bar(page: DomainPage, check: Check) -> FreshnessBar:
     is_billed = bool(page.waiting.pace.quota)  # Only a provider that bills has a quota.
     if is_billed and not check.found:
         headline = _("The check has used its searches without a result.")
-    elif check.is_short and not page.complete:
+    elif check.is_short and not page.last_complete:
         # A short check of a partly downloaded domain adds to the ads already stored.
         headline = _("The newest {} have been found.").format(count_ads(page.ads))
     else:
@@ -111,11 +111,11 @@ def ended_bar(
         return FreshnessBar(BarState.UNKNOWN, headline, join_details(offer))
     if latest is None:
         return FreshnessBar(BarState.UNKNOWN, _("Not checked yet."))
-    if page.complete is None:
+    if page.last_complete is None:
         return _incomplete_bar(page, latest)
     if latest.state is CheckState.DONE:
-        return _checked_bar(page, page.complete, max_age, outcome)
-    return _with_interruption(_checked_bar(page, page.complete, max_age), latest, outcome)
+        return _checked_bar(page, page.last_complete, max_age, outcome)
+    return _with_interruption(_checked_bar(page, page.last_complete, max_age), latest, outcome)
 
 
 def _with_interruption(bar: FreshnessBar, latest: Check, outcome: Markup) -> FreshnessBar:

@@ -76,7 +76,7 @@ def render(domain: DomainName) -> str:
     state = catalogue.state(domain)
     ad_list = catalogue.ads(cohort.narrow(query) if cohort else query, ADS_ON_PAGE)
     page = state
-    if filters.shown is Shown.RUNNING or not state.complete:
+    if filters.shown is Shown.RUNNING or not state.last_complete:
         # The state lacks the count of running ads.
         page = read_domain(DomainQuery(domain, Shown.RUNNING), state)
     listing = _build_listing(page, filters, query, ad_list, cohort=cohort)

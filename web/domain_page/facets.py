@@ -1,6 +1,6 @@
 """Build the filters above the ads on a domain page, such as "Format: video (12), image (30)".
 
-A facet is one filter, and each of its options shows how many ads it would match. `page.choice`
+A facet is one filter, and each of its options shows how many ads it would match. `page.matches`
 holds the matching ads and these counts. An ad's placements (its countries and platforms) are
 unknown until somebody has them looked up in Google's ad archive, so some counts are partial.
 """
@@ -134,19 +134,19 @@ def filter_caveats(page: DomainPage, selection: PageSelection) -> Sequence[str]:
     # Each coverage is (ads that were looked up, all ads).
     platform_coverage = country_coverage = None
     if selection.query.platform:
-        platform_coverage = page.choice.known.get(Facet.PLATFORM)
+        platform_coverage = page.matches.known.get(Facet.PLATFORM)
     if selection.query.country:
-        country_coverage = page.choice.known.get(Facet.COUNTRY)
-    gaps = describe_gaps(page.choice.undated, platform=platform_coverage, country=country_coverage)
-    return [*gaps, *map(describe_absence, page.choice.absences)]
+        country_coverage = page.matches.known.get(Facet.COUNTRY)
+    gaps = describe_gaps(page.matches.undated, platform=platform_coverage, country=country_coverage)
+    return [*gaps, *map(describe_absence, page.matches.absences)]
 
 
 def needs_look_up(page: DomainPage, facet: Facet, placement: str | None) -> bool:
     """Return whether the data on the selected country or platform is incomplete or outdated."""
     if not placement:
         return False
-    looked_up, total = page.choice.known.get(facet, (0, 0))
-    outdated = [absence.placement for absence in page.choice.absences if absence.can_ask_again]
+    looked_up, total = page.matches.known.get(facet, (0, 0))
+    outdated = [absence.placement for absence in page.matches.absences if absence.can_ask_again]
     return looked_up != total or placement in outdated
 
 
@@ -155,7 +155,7 @@ def _options(
 ) -> Sequence[Option]:
     """Return a facet's options, which always include the selected value."""
     selected = getattr(selection.query, facet.value)
-    counts = page.choice.counts.get(facet)
+    counts = page.matches.counts.get(facet)
     values = _offered_values(selection, facet, counts, labels)
     if selected and selected not in values:
         values = [selected, *values]
@@ -223,7 +223,7 @@ def _offered_values(
 
 def _coverage_note(page: DomainPage, facet: Facet) -> str:
     """Return a note such as "known for 20 of 50 ads"; empty if the facet is known for all."""
-    covered, total = page.choice.known.get(facet, (0, 0))
+    covered, total = page.matches.known.get(facet, (0, 0))
     if covered == total:
         return ""
     return _("known for {} of {} ads").format(number(covered), number(total))

@@ -35,7 +35,7 @@ def gallery_heading(page: DomainPage, selection: PageSelection) -> str:
     landing_page = query.place
     has_single_filter = len(placement_names) == 1 and not landing_page
     for facet, name in placement_names.items():
-        looked_up, total = page.choice.known.get(facet, (0, 0))
+        looked_up, total = page.matches.known.get(facet, (0, 0))
         if total and not looked_up:
             return _("{}: not looked up yet").format(name)
         if total and has_single_filter:
@@ -57,7 +57,7 @@ def _placement_heading(
         return _("{}: none found so far").format(name)
 
     as_of = _("when last looked up")
-    absences = page.choice.absences
+    absences = page.matches.absences
     if absences and absences[0].looked_up_at is not None:
         as_of = _("as of {}").format(day(archive_day(absences[0].looked_up_at)))
     return _("{}, {}: none of {}").format(name, as_of, total_text)
@@ -65,15 +65,15 @@ def _placement_heading(
 
 def count_matching_ads(page: DomainPage, selection: PageSelection) -> int:
     """Return how many stored ads match the filters."""
-    counts_by_category = page.choice.counts.get(Facet.SHOWN, {})
+    counts_by_category = page.matches.counts.get(Facet.SHOWN, {})
     if selection.query.shown in counts_by_category:
         return counts_by_category[selection.query.shown]
-    return sum(len(outline.ids) for outline in page.choice.outlines)
+    return sum(len(outline.ids) for outline in page.matches.outlines)
 
 
 def _describe_count(page: DomainPage, selection: PageSelection, count: int) -> str:
     query = selection.query
-    is_undercounted = page.choice.is_undercounted and not query.needs_content
+    is_undercounted = page.matches.is_undercounted and not query.needs_content
     phrase = _count_in_category(page, query.shown, count)
     return describe_matches(page, query.shown, count, phrase, is_cut=is_undercounted)
 

@@ -113,10 +113,10 @@ def payer_rows(page: DomainPage, user_id: int | None) -> Sequence[PayerRow]:
 def _countries_by_advertiser(page: DomainPage) -> defaultdict[str, set[str]]:
     """Collect the countries of the ads that the page has loaded."""
     countries: defaultdict[str, set[str]] = defaultdict(set)
-    for outline in page.choice.outlines:  # The ads that match the filters.
+    for outline in page.matches.outlines:  # The ads that match the filters.
         if outline.countries:
             countries[outline.advertiser_id].update(outline.countries)
-    for stored in page.choice.at_other_times:  # The ads that would match in another period.
+    for stored in page.matches.at_other_times:  # The ads that would match in another period.
         countries[stored.ad.advertiser_id].update(stored.content.countries or ())
     return countries
 
@@ -151,8 +151,8 @@ def _verdict_reasons(advertiser: PayingAdvertiser, user_id: int | None) -> Itera
             sentence = _("Set by an operator on {}")
         yield sentence.format(day(advertiser.set_at))
         return
-    if advertiser.named and may_browse():  # another domain that it advertises and is named after
-        yield _("name matches {}").format(advertiser.named.unicode)
+    if advertiser.matching_domain and may_browse():
+        yield _("name matches {}").format(advertiser.matching_domain.unicode)
     yield from verdict_reasons(advertiser.account.record)
 
 

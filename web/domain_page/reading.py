@@ -37,4 +37,4 @@ def _hide_other_domains(advertiser: PayingAdvertiser) -> PayingAdvertiser:
     evidence = advertiser.evidence
     if evidence is VerdictBasis.OTHER_NAME:  # This reason would name another domain.
         evidence = None
-    return replace(advertiser, elsewhere=(), named=None, evidence=evidence)
+    return replace(advertiser, elsewhere=(), matching_domain=None, evidence=evidence)

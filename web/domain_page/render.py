@@ -161,14 +161,14 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
     )
     news = build_news_section(page, selection.query.on, user_id)
 
-    card_ads = [card.face for card in cards.cards]  # The one ad that each card displays.
-    preview_form = reading_form(page, card_ads, page.choice.ads)
+    card_ads = [card.representative for card in cards.cards]  # The one ad that each card displays.
+    preview_form = reading_form(page, card_ads, page.matches.ads)
     are_cards_filled = bool(card_ads) and not any(lacks_preview(ad) for ad in card_ads)
     bar = build_bar(page, are_cards_filled=are_cards_filled)
 
     # A page without ads either waits for its first check, or has nothing to show.
     has_content = page.ads or (paid_domains and paid_domains.page.domains)
-    awaits_first_check = page.complete is None and bar.is_checking
+    awaits_first_check = page.last_complete is None and bar.is_checking
 
     template = "domain_page/domain.html"
     if page.domain.advertiser_id:
@@ -277,7 +277,7 @@ def _domain_table(
     """Return the domains that an advertiser's page lists, and whether they are in sort order."""
     if page.advertiser is None:
         return None, True
-    table = build_paid_domains(page.advertiser.advertiser_id, page.named.rows)
+    table = build_paid_domains(page.advertiser.advertiser_id, page.named_domains.rows)
     sorted_rows = tuple(table.rows)
     rows = tuple(keep_positions(sorted_rows, ids_on_screen, lambda row: [row.domain.name]))
     return replace(table, rows=rows), rows == sorted_rows

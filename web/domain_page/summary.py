@@ -42,7 +42,7 @@ def summary_html(
     only_country: str | None,
 ) -> Markup:
     """Return the text of `summarize` with links. `name` is what to call the domain."""
-    if not page.ads and (page.extent.is_lower_bound or not page.complete):
+    if not page.ads and (page.extent.is_lower_bound or not page.last_complete):
         return join_details(_("It is not known yet who runs Google ads to {}.").format(name))
     is_stale = page.freshness.is_stale(page.now, stale_window)
     if page.ads:

@@ -143,7 +143,7 @@ def is_unknown_to_demo(page: DomainPage) -> bool:
     has_ads = page.ads or page.extent.is_partial
     if not site().invented or has_ads or domain.advertiser_id or domain.name in site().examples:
         return False
-    return page.complete is not None or not domain.name.endswith(".example")
+    return page.last_complete is not None or not domain.name.endswith(".example")
 
 
 def withdrawal_notice(bar: FreshnessBar) -> str | None:

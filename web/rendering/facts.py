@@ -52,23 +52,23 @@ class ShownFacts:
     facts: Facts
     count: str
     """The main number in words: "53 running ads"."""
-    change: str
+    after_count: str
     """All that follows `count` in its sentence: ", up from about 28"."""
-    rest: str
+    explanation: str
     """The further sentences: "25 video ads began in the period."."""
     chart: ActivityChart
 
-    # The parts of `count` and `change`, for templates that style them separately.
+    # The parts of `count` and `after_count`, for templates that style them separately.
     figure: str = ""
     """The main number alone, such as "53" or "under 1"; empty if there is none."""
-    dated: str = ""
-    """The first part of `change`: "on average", or the day of an older count."""
-    remark: str = ""
+    count_suffix: str = ""
+    """The first part of `after_count`: "on average", or the day of an older count."""
+    baseline: str = ""
     """The second part, which names the baseline: "up from about 28" or "June: 20"."""
     caveat: str = ""
     """The third part, with what the numbers omit: "none since 26 December (provisional)"."""
     endings: tuple[str, str] = ("", "")
-    """The `remark` and the `caveat` with their punctuation, as `change` ends with them."""
+    """The `baseline` and the `caveat` with their punctuation, as `after_count` ends with them."""
     direction: int = 0
     """The trend arrow: 1 for up, -1 for down, 0 for none."""
 
@@ -118,8 +118,8 @@ class ShownFacts:
 
     @property
     def phrase(self) -> str:
-        """`count` and `change`, worded to follow "has" or "had" in a sentence."""
-        change = self.change
+        """`count` and `after_count`, worded to follow "has" or "had" in a sentence."""
+        change = self.after_count
         if not self.facts.numbers.ads:
             change = change.removeprefix(_(" on average"))
         return self.count.lower() + change
@@ -142,11 +142,18 @@ def show_facts(
     # There is nothing to compare if the day is too far back, or its count unknown or outdated.
     if facts.day < activity.first_day:
         reason = _("The archive keeps only a year.")
-        return ShownFacts(facts, count=_("No figures"), change="", rest=reason, chart=chart)
+        return ShownFacts(
+            facts, count=_("No figures"), after_count="", explanation=reason, chart=chart
+        )
     if comparison.ads is None:
         reason = _explain_missing_count(facts)
         return ShownFacts(
-            facts, _("No count"), change=suffix, rest=reason, chart=chart, dated=suffix
+            facts,
+            _("No count"),
+            after_count=suffix,
+            explanation=reason,
+            chart=chart,
+            count_suffix=suffix,
         )
     count = describe_count(comparison)
     figure = format_ad_count(comparison.ads)
@@ -154,7 +161,13 @@ def show_facts(
         figure = ""  # "At least 0" says nothing.
     if comparison.is_outdated:
         return ShownFacts(
-            facts, count, change=suffix, rest="", chart=chart, dated=suffix, figure=figure
+            facts,
+            count,
+            after_count=suffix,
+            explanation="",
+            chart=chart,
+            count_suffix=suffix,
+            figure=figure,
         )
 
     baseline = describe_before(comparison)
@@ -183,12 +196,12 @@ def show_facts(
     return ShownFacts(
         facts,
         count,
-        change=suffix + baseline_ending + caveat_ending,
-        rest=" ".join(filter(None, sentences)),
+        after_count=suffix + baseline_ending + caveat_ending,
+        explanation=" ".join(filter(None, sentences)),
         chart=chart,
         figure=figure,
-        dated=suffix,
-        remark=baseline,
+        count_suffix=suffix,
+        baseline=baseline,
         caveat=str(caveat),
         endings=(baseline_ending, caveat_ending),
         direction=comparison.direction,
@@ -286,7 +299,7 @@ def describe_top_rival(
         return None
 
     name = isolate_bidi(names.get(domain.name) or domain.unicode)
-    if rival.dated:
+    if rival.count_suffix:
         sentence = _("{} had {}.").format(name, rival.phrase)
     else:
         sentence = _("{} has {}.").format(name, rival.phrase)

@@ -152,7 +152,7 @@ def static(name: str) -> str:
 
 def is_quiet(last_shown: datetime | None) -> bool:
     """Return whether an ad was last shown at least 30 days ago; False if it has no date."""
-    return last_shown is not None and archive_day(last_shown) <= AsOf(archive_today()).quiet
+    return last_shown is not None and archive_day(last_shown) <= AsOf(archive_today()).active_cutoff
 
 
 def source_lacks(feature: str) -> str:

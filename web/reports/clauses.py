@@ -72,8 +72,8 @@ def figures_clause(sentence: str, shown: ShownFacts) -> Clause:
         return Clause((sentence,), idle)
     if not phrase:
         return Clause((sentence,))
-    # For example: count "12 running ads", remark ", down from about 40", caveat "; none since …".
-    remark, caveat = shown.endings
+    # For example: count "12 running ads", baseline ", down from about 40", caveat "; none since …".
+    baseline, caveat = shown.endings
     fall = () if shown.facts.numbers.is_average else shown.fall_dependency.split()
-    count = phrase.removesuffix(remark + caveat)
-    return Clause((before, count, Clause((remark,), fall), Clause((caveat,), idle), after))
+    count = phrase.removesuffix(baseline + caveat)
+    return Clause((before, count, Clause((baseline,), fall), Clause((caveat,), idle), after))

@@ -171,10 +171,10 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
             fall_dependency=fall_dependency,
             idle_dependency=idle_dependency,
         )
-        # `rest` is the sentence after the count. Omit it where a row reports the stop.
+        # `explanation` follows the count. Omit it where a row reports the stop.
         row_reports_stop = domain in rivals_with_ending and facts.is_idle
         if row_reports_stop or not report.options.with_volume_changes:
-            shown = replace(shown, rest="")
+            shown = replace(shown, explanation="")
         shown_by_domain[domain] = shown
     return shown_by_domain
 

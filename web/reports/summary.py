@@ -131,7 +131,7 @@ def _describe_client(report: CompetitorReport, facts: Mapping[DomainName, ShownF
     client_facts = facts.get(client)
     if client_facts is None or not client_facts.figure:
         return Clause((_("There are no figures for your site in this period."),))
-    if client_facts.dated:
+    if client_facts.count_suffix:
         sentence = _("Your site had {}.").format(client_facts.phrase)
     else:
         sentence = _("Your site has {}.").format(client_facts.phrase)

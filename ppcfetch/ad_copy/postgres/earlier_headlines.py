@@ -47,8 +47,8 @@ def _select_changes(
 ) -> Sequence[Row[Any]]:
     """Return a row for each group and confirmed change to a current offer of it, oldest first."""
     # `face` is the ad that represents its group.
-    advertisers = [wording.face.ad.advertiser_id for wording in wordings]
-    creatives = [wording.face.ad.creative_id for wording in wordings]
+    advertisers = [wording.representative.ad.advertiser_id for wording in wordings]
+    creatives = [wording.representative.ad.creative_id for wording in wordings]
     query = t"""
         SELECT place - 1 AS place, -- The group's index in `wordings`.
             creative_ids, CAST(move AS text) AS move

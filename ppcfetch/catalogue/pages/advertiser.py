@@ -142,8 +142,8 @@ def _read_paid_domains(connection: Connection, advertiser_id: str) -> Sequence[R
 
     The wording and the countries come from a sample of its ads.
     """
-    # `kept` is one ad with the most frequent wording, under the name that the imported fragments
-    # expect. Its columns are null if no text is known.
+    # `selected` is one ad with the most frequent wording, under the name that the imported
+    # fragments expect. Its columns are null if no text is known.
     query = t"""
         WITH paid AS MATERIALIZED (
             SELECT domain, ads, first_shown, last_shown
@@ -164,7 +164,7 @@ def _read_paid_domains(connection: Connection, advertiser_id: str) -> Sequence[R
             ) AS has_undated_ads,
             ({_running_ads_sql(advertiser_id)}) AS running_ads,
             sampled.country_codes AS sampled_countries,
-            kept.*, advertisers.name, {CONTENT_COLUMNS}
+            selected.*, advertisers.name, {CONTENT_COLUMNS}
         FROM paid
         LEFT JOIN LATERAL (
             SELECT wording, min(creative_id) AS creative_id
@@ -184,8 +184,8 @@ def _read_paid_domains(connection: Connection, advertiser_id: str) -> Sequence[R
             WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
                 AND creative_id = most_frequent.creative_id
             OFFSET 0
-        ) kept ON true
-        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        ) selected ON true
+        LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         {JOIN_CONTENT_SQL}
     """
     return run_sql(connection, query).all()

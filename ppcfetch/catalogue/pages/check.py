@@ -202,9 +202,9 @@ def _count_by_format(connection: Connection, selection: _Selection) -> Sequence[
 
 
 def _read_selected_ads(connection: Connection, selection: _Selection) -> CheckAds:
-    # One row per ad. The imported fragments expect the ads under the name `kept`.
+    # One row per ad. The imported fragments expect the ads under the name `selected`.
     query = t"""
-        SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}
+        SELECT selected.*, advertisers.name, {CONTENT_COLUMNS}
         FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS formats (format)
         CROSS JOIN LATERAL (
             SELECT scanned.*,
@@ -212,10 +212,10 @@ def _read_selected_ads(connection: Connection, selection: _Selection) -> CheckAd
             FROM ({_scan_sql(selection, t"*")}) scanned
             WHERE {_is_from_checks_sql(selection)}
             LIMIT {MAX_ADS_PER_FORMAT}
-        ) kept
-        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        ) selected
+        LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         {JOIN_CONTENT_SQL}
-        ORDER BY kept.{selection.date_column} DESC, kept.advertiser_id, kept.creative_id
+        ORDER BY selected.{selection.date_column} DESC, selected.advertiser_id, selected.creative_id
     """
     rows = run_sql(connection, query).all()
     total_by_format = {row.format: row.format_total for row in rows}

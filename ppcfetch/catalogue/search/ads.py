@@ -147,9 +147,9 @@ def _read_newest(connection: Connection, matches: Sequence[Row[Any]], count: int
     domains = [row.domain for row in matches]
     advertisers = [row.advertiser_id for row in matches]
     creatives = [row.creative_id for row in matches]
-    # One row per ad. The content is joined only to the newest ads, which must be named `kept`.
+    # One row per ad. The content is joined only to the newest ads, which must be named `selected`.
     query = t"""
-        SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}
+        SELECT selected.*, advertisers.name, {CONTENT_COLUMNS}
         FROM (
             SELECT ads.* FROM unnest(
                 CAST({domains} AS text[]), CAST({advertisers} AS text[]),
@@ -162,12 +162,13 @@ def _read_newest(connection: Connection, matches: Sequence[Row[Any]], count: int
                 OFFSET 0
             ) ads
             ORDER BY last_shown DESC NULLS LAST, domain, advertiser_id, creative_id LIMIT {count}
-        ) kept
+        ) selected
         LEFT JOIN LATERAL (
-            SELECT name FROM advertisers WHERE advertiser_id = kept.advertiser_id OFFSET 0
+            SELECT name FROM advertisers WHERE advertiser_id = selected.advertiser_id OFFSET 0
         ) advertisers ON true
         {JOIN_CONTENT_SQL}
-        ORDER BY last_shown DESC NULLS LAST, kept.domain, kept.advertiser_id, kept.creative_id
+        ORDER BY last_shown DESC NULLS LAST,
+            selected.domain, selected.advertiser_id, selected.creative_id
     """
     return [stored_ad(row) for row in run_sql(connection, query)]
 

@@ -139,7 +139,7 @@ def suggest(connection: Connection, typed: str) -> Completions:
     )
     # `wordings` groups ads with the same text, and a group's `face` is its representative ad.
     groups = wordings(ad_hits.ads)[:SUGGESTED_ADS]
-    return Completions(domains, advertisers, [group.face for group in groups])
+    return Completions(domains, advertisers, [group.representative for group in groups])
 
 
 def find_intended_domain(connection: Connection, domain: DomainName) -> DomainHit | None:

@@ -114,8 +114,8 @@ def read_ads_by_key(connection: Connection, keys: Collection[AdKey]) -> Mapping[
                 AND advertiser_id = asked.advertiser_id
                 AND creative_id = asked.creative_id
             OFFSET 0
-        ) kept
-        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        ) selected
+        LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         {JOIN_CONTENT_SQL}
     """
     ads = stored_ads(run_sql(connection, query, plan_once=True).all())

@@ -19,7 +19,7 @@ def distinct_ads(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
     """Return up to three ads whose words or pictures differ, the most common first."""
     groups = group_into_cards(ad for ad in ads if ad.content.picture or ad.content.wording)
     largest_first = sorted(groups, key=lambda group: -len(group.ads))
-    return [group.face for group in largest_first[:_MAX_EXAMPLES]]
+    return [group.representative for group in largest_first[:_MAX_EXAMPLES]]
 
 
 def shared_words(ads: Sequence[StoredAd], brand: str, fraction: float) -> str:

@@ -89,10 +89,10 @@ def test_all_agree_without_a_second_request(content, first, second, is_read_betw
 
     assert said(content, first) == said(content, second)
     for target in (first, second):
-        assert page_of(content, target).choice.with_words == 1
+        assert page_of(content, target).matches.with_words == 1
         assert exported(content, target)[0] == (DOMAIN, "Quokka tents")
         assert not content.backlog(target)
-    assert [row.ads for row in page_of(content, ADVERTISER).named.rows] == [1]
+    assert [row.ads for row in page_of(content, ADVERTISER).named_domains.rows] == [1]
     assert catalogue_of(content).read(read_gaps, ADVERTISER).unread == 0
     found = catalogue_of(content).read(run_search, SearchWords.parse("quokka"), 10).ads
     assert [one.domain.name for one in found.ads] == [DOMAIN]
@@ -189,7 +189,7 @@ def test_two_jobs_at_once_divide_the_ads_between_them(content):
     assert sorted(content.archive.asked) == sorted(
         asked(n) for n in range(1, 2 * SAVE_BATCH_SIZE + 1)
     )
-    assert page_of(content, ADVERTISER).choice.with_words == len(ads)
+    assert page_of(content, ADVERTISER).matches.with_words == len(ads)
     assert content.postgres.run("SELECT FROM preview_claims") == []
 
 

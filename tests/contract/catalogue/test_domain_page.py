@@ -49,7 +49,7 @@ def test_a_page_has_counters_and_advertisers(engine: Engine, catalogue: Catalogu
 
     assert found.known
     assert (found.ads, found.total, found.advertiser_count) == (3, TotalRange(2, 4), 2)
-    assert {one: figures.held for one, figures in found.figures.items()} == {
+    assert {one: figures.total for one, figures in found.figures.items()} == {
         AdFormat.TEXT: 1,
         AdFormat.VIDEO: 1,
         AdFormat.UNKNOWN: 1,
@@ -60,7 +60,7 @@ def test_a_page_has_counters_and_advertisers(engine: Engine, catalogue: Catalogu
     ]
     assert found.payers[0].first_shown == NOON - 10 * DAY
     assert found.latest is not None
-    assert found.latest == found.complete == catalogue.check(lease.job.task["fetch"])
+    assert found.latest == found.last_complete == catalogue.check(lease.job.task["fetch"])
     assert found.freshness.checked_at == found.latest.finished_at
     assert not found.freshness.is_stale(found.now, DAY)
     summary = catalogue.summary(SHOES)
@@ -83,8 +83,8 @@ def test_a_page_lists_the_newest_checks_and_the_last_complete_one(
     assert ids == sorted(ids, reverse=True)
     assert len(ids) == 10
     assert complete not in ids
-    assert found.complete is not None
-    assert found.complete.id == complete
+    assert found.last_complete is not None
+    assert found.last_complete.id == complete
     assert found.latest is not None
     assert found.latest.state is CheckState.FAILED
 
@@ -158,8 +158,8 @@ def test_a_large_domain_has_the_same_numbers_beside_its_filters_as_a_small_one(
     fetched(engine, *some_ads(today))
     query = DomainQuery(SHOES, **chosen)
 
-    small = catalogue.domain_page(query).choice
-    large = Catalogue(engine, window=9).domain_page(query).choice
+    small = catalogue.domain_page(query).matches
+    large = Catalogue(engine, window=9).domain_page(query).matches
 
     assert small.is_whole
     assert set(large.ads) <= set(small.ads)
@@ -177,7 +177,7 @@ def test_a_domain_that_was_never_read_to_its_end_has_only_minimums(
 
     found = catalogue.domain_page(DomainQuery(SHOES))
 
-    assert (found.complete, found.months) == (None, {})
+    assert (found.last_complete, found.months) == (None, {})
     assert found.extent.reason == "unfinished"
 
 
@@ -210,5 +210,5 @@ def test_the_listed_ads_are_the_counted_ones(engine: Engine, database_url: str) 
     reader.dispose()
 
     assert len(at_statement) > 3
-    counted = sum(figures.held for figures in found.figures.values())
+    counted = sum(figures.total for figures in found.figures.values())
     assert (found.ads, len(found.newest), counted) == (1, 1, 1)

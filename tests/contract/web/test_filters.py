@@ -135,7 +135,7 @@ def test_pages_that_end_early_lose_no_ad_and_repeat_none(stored, sort):
 def test_a_page_that_has_room_for_the_ads_of_a_period_shows_them_all(stored):
     query = DomainQuery(DOMAIN, Shown.ALL, period=Period(ago(20), ago(20)))
 
-    choice = Catalogue(stored.engine, window=6).domain_page(query).choice
+    choice = Catalogue(stored.engine, window=6).domain_page(query).matches
 
     assert choice.is_whole
     assert numbers(one.ad.creative_id for one in choice.ads) == sorted(CASES[1][1])

@@ -61,7 +61,7 @@ def test_the_window_changes_no_count_and_no_date(site, shown):
     for more in ({}, {"country": "US"}, {"place": "/1"}, {"advertiser_id": "AR9"}, {"on": past}):
         query = DomainQuery(DOMAIN, shown, **more)
         narrow, whole = (
-            Catalogue(site.engine, window=window).domain_page(query).choice for window in (2, 99)
+            Catalogue(site.engine, window=window).domain_page(query).matches for window in (2, 99)
         )
 
         assert said(narrow) == said(whole), more

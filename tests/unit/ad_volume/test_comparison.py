@@ -45,7 +45,7 @@ def activity_of(*batches, checked=TODAY, removed=None):
 def line(activity, period=None, today=TODAY):
     facts = Facts(activity, period or ReportPeriod.until(today), is_over=period is not None)
     shown = show_facts(facts, today)
-    return {1: "▲ ", 0: "", -1: "▼ "}[shown.direction] + shown.count + shown.change
+    return {1: "▲ ", 0: "", -1: "▼ "}[shown.direction] + shown.count + shown.after_count
 
 
 def ago(days):

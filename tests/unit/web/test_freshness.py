@@ -41,7 +41,7 @@ def bar(
         "ads": 231 if complete else 0,
         "freshness": Freshness(checked, NOW - tried if tried is not None else checked),
     }
-    shown = DomainPage(DOMAIN, NOW, checks=checks, complete=complete, **(facts | page))
+    shown = DomainPage(DOMAIN, NOW, checks=checks, last_complete=complete, **(facts | page))
     return bar_for(shown, DAY, user, requested=requested)
 
 
