@@ -249,7 +249,7 @@ def _alerts_sql(options: ReportOptions) -> Template:
     A user's alerts are paused while the user is only a guest. A link that the user has already sent
     keeps its findings all the same.
     """
-    is_sent_link = options.listed_by is not None
+    is_sent_link = options.sent_at is not None
     if is_sent_link:
         return kept_alerts_sql(options.user_id)
     return user_alerts_sql(options.user_id)

@@ -51,10 +51,10 @@ _OFFER_ENDINGS = (CopyChangeKind.OFFER_ENDED, CopyChangeKind.PRICE_RESTORED)
 
 
 @dataclass(frozen=True, slots=True)
-class RivalChange:
+class ReportRow:
     """One row of a report: something that a rival did."""
 
-    words: str
+    subject: str
     """The quoted phrase, or else the subject of the row's sentence."""
     day: date | None
 
@@ -65,14 +65,13 @@ class RivalChange:
     """The whole change in words, if it is a major one."""
     label: str = ""
     note: str = ""
-    was: str = ""
-    """The phrase before the change."""
+    old_phrase: str = ""
     found_on: date | None = None
     """The day on which the change was found, if it happened before the report's period."""
     offer: Offer | None = None
     ad_key: tuple[str, str, str] | None = None
     """The domain, advertiser ID and creative ID of an example ad."""
-    under: Sequence[RivalChange] = ()
+    nested_rows: Sequence[ReportRow] = ()
     """Nested rows, ticked or not: a launch's first offers and ad messages, or a stop's endings."""
 
     # What kind of row it is, and how important.
@@ -83,7 +82,7 @@ class RivalChange:
     """Whether the row reports that an offer or a temporary price has ended."""
     cannot_lead: bool = False
     """Whether the row belongs to another period too, and must not open this one's report."""
-    place: int = 0
+    rank: int = 0
     """The row's rank among the changes of all rivals; lower is more important."""
     impact: float = 0
     """The size of the change times the fraction of ads affected."""
@@ -102,19 +101,24 @@ class RivalChange:
 
 
 @dataclass(frozen=True, slots=True)
-class RivalChanges:
+class RivalRows:
     """The report rows about one rival."""
 
     domain: DomainName
-    listed: Sequence[RivalChange]
+    main_rows: Sequence[ReportRow]
     more: int
-    """How many changes are not in `listed`."""
-    further: Sequence[RivalChange] = ()
-    """The first of the unlisted changes, for the expandable section."""
+    """How many changes are not among the main rows, whether they have a collapsed row or none."""
+    collapsed_rows: Sequence[ReportRow] = ()
+    """The first of those other changes, for the expandable section."""
 
     @property
-    def key_of_further(self) -> str:
-        """The key of the checkbox that unticks all unlisted changes together."""
+    def rows(self) -> list[ReportRow]:
+        """The main rows, and then the collapsed ones."""
+        return [*self.main_rows, *self.collapsed_rows]
+
+    @property
+    def collapsed_rows_key(self) -> str:
+        """The key of the checkbox that unticks all changes but the main rows together."""
         return f"{self.domain.name}/further"
 
 
@@ -127,19 +131,19 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     names: Mapping[str, str] | None = None,
     in_detail: Collection[DomainName],
     with_volume_changes: bool = True,
-    listed: int = MAX_RIVAL_ROWS,
+    main_row_limit: int = MAX_RIVAL_ROWS,
     with_feeds: bool = True,
     unticked: Collection[str] = (),
     with_payers: bool = True,
     is_over: bool = False,
     rule: PeriodRule = PeriodRule.HAPPENED_OR_FOUND,
     filter_events: Callable[[Sequence[Event]], Sequence[Event]] = list,
-) -> Sequence[RivalChanges]:
+) -> Sequence[RivalRows]:
     """Return the changes of each rival that has any, the rival with the biggest news first.
 
     Args:
         names: The names to print instead of the rivals' own, by domain.
-        in_detail: The rivals that get `listed` main rows and an expandable section.
+        in_detail: The rivals that get `main_row_limit` main rows and an expandable section.
         with_volume_changes: Whether to report volume changes.
         with_payers: Whether to report the volume changes of third-party advertisers too.
         with_feeds: Whether to sum up many price changes in one row.
@@ -151,7 +155,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     limits = {}
     for rival in rivals:
         if rival in in_detail:
-            limits[rival] = listed + _MAX_COLLAPSED_ROWS
+            limits[rival] = main_row_limit + _MAX_COLLAPSED_ROWS
         else:
             limits[rival] = _MAX_SHORT_ROWS
     biggest_events = BiggestEvents(
@@ -177,16 +181,16 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     events_by_rival = group_events(ranked_events, lambda event: event.domain)
 
     # Build a row for each event that will be shown.
-    places = {event.id: place for place, event in enumerate(ranked_events)}
+    ranks = {event.id: rank for rank, event in enumerate(ranked_events)}
     rivals_with_unticked = {key.partition("/")[0] for key in unticked}
-    rows_by_rival: dict[DomainName, list[RivalChange]] = {}
-    for loaded_event in _load_shown_events(news, events_by_rival, in_detail, listed):
+    rows_by_rival: dict[DomainName, list[ReportRow]] = {}
+    for loaded_event in _load_shown_events(news, events_by_rival, in_detail, main_row_limit):
         event = in_tense_of(period, loaded_event, is_over=is_over)
         event = _without_current_count(event)
         event = _renamed(event, names or {})
         if event.domain.name in rivals_with_unticked:
             event = _with_bare_messages(event)
-        row = replace(_build_row(event, period, unticked), place=places[event.id])
+        row = replace(_build_row(event, period, unticked), rank=ranks[event.id])
         rows_by_rival.setdefault(event.domain, []).append(row)
 
     # `news.unloaded_row_counts` counts the smaller copy changes that were not even loaded.
@@ -196,10 +200,10 @@ def read_changes(  # noqa: PLR0913 - options with defaults
 
     all_changes = []
     for rival, events in events_by_rival.items():
-        main_rows = rows_by_rival[rival][:listed]
-        collapsed_rows = rows_by_rival[rival][listed:]
+        main_rows = rows_by_rival[rival][:main_row_limit]
+        collapsed_rows = rows_by_rival[rival][main_row_limit:]
         more = len(events) - len(main_rows) + unloaded_counts[rival.name]
-        all_changes.append(RivalChanges(rival, main_rows, more, collapsed_rows))
+        all_changes.append(RivalRows(rival, main_rows, more, collapsed_rows))
     return all_changes
 
 
@@ -207,7 +211,7 @@ def _load_shown_events(
     news: RankedNews,
     events_by_rival: Mapping[DomainName, Sequence[NewsRow]],
     in_detail: Collection[DomainName],
-    listed: int,
+    main_row_limit: int,
 ) -> list[DetailedRow]:
     """Load the texts of the events that get a row. Only detailed main rows get an example ad."""
     main_events: list[NewsRow] = []
@@ -215,8 +219,8 @@ def _load_shown_events(
     short_events: list[NewsRow] = []
     for rival, events in events_by_rival.items():
         if rival in in_detail:
-            main_events += events[:listed]
-            collapsed_events += events[listed : listed + _MAX_COLLAPSED_ROWS]
+            main_events += events[:main_row_limit]
+            collapsed_events += events[main_row_limit : main_row_limit + _MAX_COLLAPSED_ROWS]
         else:
             short_events += events[:_MAX_SHORT_ROWS]
     [with_ad] = news.detailed(main_events)
@@ -224,48 +228,48 @@ def _load_shown_events(
     return with_ad + without_ad
 
 
-def with_unticked_keys(changes: RivalChanges, unticked: Collection[str]) -> RivalChanges:
+def with_unticked_keys(changes: RivalRows, unticked: Collection[str]) -> RivalRows:
     """Give each row that was unticked under a former key that key again, so it stays unticked."""
 
-    def rekey(row: RivalChange) -> RivalChange:
+    def rekey(row: ReportRow) -> ReportRow:
         unticked_keys = [key for key in row.former_keys if key in unticked]
         key = unticked_keys[0] if unticked_keys else row.key
-        return replace(row, key=key, under=tuple(rekey(nested) for nested in row.under))
+        return replace(row, key=key, nested_rows=tuple(rekey(nested) for nested in row.nested_rows))
 
-    listed = [rekey(row) for row in changes.listed]
-    further = [rekey(row) for row in changes.further]
-    return replace(changes, listed=listed, further=further)
+    main_rows = [rekey(row) for row in changes.main_rows]
+    collapsed_rows = [rekey(row) for row in changes.collapsed_rows]
+    return replace(changes, main_rows=main_rows, collapsed_rows=collapsed_rows)
 
 
-def without_unticked(changes: RivalChanges, unticked: Collection[str]) -> RivalChanges:
+def without_unticked(changes: RivalRows, unticked: Collection[str]) -> RivalRows:
     """Remove a rival's unticked rows, without moving up rows that the author has not seen."""
     changes = with_unticked_keys(changes, unticked)
-    listed = [row for row in changes.listed if row.key not in unticked]
-    if changes.key_of_further in unticked:
-        return RivalChanges(changes.domain, listed, more=0)
-    further = [row for row in changes.further if row.key not in unticked]
-    removed_count = len(changes.further) - len(further)
-    return RivalChanges(changes.domain, listed, changes.more - removed_count, further)
+    main_rows = [row for row in changes.main_rows if row.key not in unticked]
+    if changes.collapsed_rows_key in unticked:
+        return RivalRows(changes.domain, main_rows, more=0)
+    collapsed_rows = [row for row in changes.collapsed_rows if row.key not in unticked]
+    removed_count = len(changes.collapsed_rows) - len(collapsed_rows)
+    return RivalRows(changes.domain, main_rows, changes.more - removed_count, collapsed_rows)
 
 
-def keys_of_offers(all_changes: Iterable[RivalChanges], unticked: Collection[str]) -> set[str]:
+def keys_of_offers(all_changes: Iterable[RivalRows], unticked: Collection[str]) -> set[str]:
     """Return the keys, in the table of offers, of the offers that unticked rows report."""
     offer_keys: set[str] = set()
     for rival in all_changes:
         rows = []
-        for row in (*rival.listed, *rival.further):
-            rows += [row, *row.under]
+        for row in rival.rows:
+            rows += [row, *row.nested_rows]
         for row in rows:
             if any(key in unticked for key in (row.key, *row.former_keys)):
                 offer_keys.update(f"{rival.domain.name}/running{topic}" for topic in row.topics)
     return offer_keys
 
 
-def unconfirmed_keys(all_changes: Iterable[RivalChanges]) -> set[str]:
+def unconfirmed_keys(all_changes: Iterable[RivalRows]) -> set[str]:
     """Return the keys of the rows that a report has only if its author ticks them."""
     keys = set()
     for rival in all_changes:
-        for row in (*rival.listed, *rival.further):
+        for row in rival.rows:
             if row.is_doubted:
                 keys.add(row.key)
     return keys
@@ -292,7 +296,7 @@ def _renamed(event: DetailedRow, names: Mapping[str, str]) -> DetailedRow:
     return replace(event, brand=name, title=name)
 
 
-def _build_row(event: DetailedRow, period: ReportPeriod, unticked: Collection[str]) -> RivalChange:
+def _build_row(event: DetailedRow, period: ReportPeriod, unticked: Collection[str]) -> ReportRow:
     """Build a row with its nested rows. Its own text omits the unconfirmed and unticked ones."""
     # A volume change has all its copy changes in `under`, and the first few of them again in
     # `opened`, with their texts loaded. Each of those few gets a nested row.
@@ -317,7 +321,7 @@ def _build_row(event: DetailedRow, period: ReportPeriod, unticked: Collection[st
             shared_words="",
         )
 
-    row = replace(_build_single_row(event, period), under=nested_rows)
+    row = replace(_build_single_row(event, period), nested_rows=nested_rows)
     if is_price_feed(event):
         # Unticking a summary of many prices hides only this month's, and none of its offers.
         key = f"{row.key}{period.last:%Y%m}"
@@ -325,7 +329,7 @@ def _build_row(event: DetailedRow, period: ReportPeriod, unticked: Collection[st
     return row
 
 
-def _build_single_row(event: DetailedRow, period: ReportPeriod) -> RivalChange:
+def _build_single_row(event: DetailedRow, period: ReportPeriod) -> ReportRow:
     if event.copy_change:
         line = describe_copy_change(event, period.last)
         label = line.label
@@ -341,14 +345,14 @@ def _build_single_row(event: DetailedRow, period: ReportPeriod) -> RivalChange:
     ad_key = None
     if event.has_current_ad and not ended_on:
         ad_key = _choose_example_ad(event.latest)
-    return RivalChange(
-        words=quote_copy_change(event) or line.subject,
+    return ReportRow(
+        subject=quote_copy_change(event) or line.subject,
         day=ended_on or event.day,
         line=line,
         sentence=change_sentence(event),
         label=label,
         note=format_price_change(event),
-        was=event.old_phrase,
+        old_phrase=event.old_phrase,
         found_on=event.found_on,
         ad_key=ad_key,
         is_doubted=event.is_doubted,

@@ -34,8 +34,8 @@ from ppcfetch.news.queries.volume_details import without_third_parties
 from ppcfetch.reports.active_ads import count_active_ads
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reports.changes import (
-    RivalChange,
-    RivalChanges,
+    ReportRow,
+    RivalRows,
     keys_of_offers,
     read_changes,
     unconfirmed_keys,
@@ -71,7 +71,7 @@ class Example:
 
     ad: StoredAd
     note: str = ""
-    change: RivalChange | None = None
+    change: ReportRow | None = None
     revealed_rivals: Sequence[str] = ()
     """The rivals whose advertiser ran the ad. A secret link loses the ad with any of them."""
 
@@ -82,7 +82,8 @@ class CompetitorReport:
 
     options: ReportOptions
     made_at: datetime
-    changes: Sequence[RivalChanges]
+    ticked_changes: Sequence[RivalRows]
+    """Each rival's rows that the client gets."""
     brand_uses: Sequence[BrandUse]
     compared: Mapping[DomainName, int]
     """Each checked domain's number of active ads, in descending order."""
@@ -92,7 +93,7 @@ class CompetitorReport:
     examples: Sequence[Example]
     is_unfinished: bool
     """Whether the domains' ads are still being read, or their history is being backfilled."""
-    choices: Sequence[RivalChanges] = ()
+    all_changes: Sequence[RivalRows] = ()
     """Each rival's changes including the unticked rows, for the author to choose from."""
     names: Mapping[str, str] = field(default_factory=dict)
     """Each domain's display name."""
@@ -113,12 +114,12 @@ class CompetitorReport:
     """For each domain whose news of the period may be missing, the sentence that says why."""
 
     @property
-    def offered_rows(self) -> Sequence[RivalChange]:
+    def offered_rows(self) -> Sequence[ReportRow]:
         """The rows that the author can tick and reword."""
-        rows: list[RivalChange] = []
+        rows: list[ReportRow] = []
         for mentions in self.mentions:
             rows += mentions.rows
-        return rows + _all_rows(self.choices)
+        return rows + _all_rows(self.all_changes)
 
 
 def read_competitor_report(
@@ -167,27 +168,27 @@ def read_competitor_report(
     # A legacy link that records no ticks is older than the table of offers. Its author never saw
     # that table, and could not untick its entries.
     shops: Sequence[Shop] = ()
-    if options.ticked is not None:
+    if options.confirmed is not None:
         shops = read_shops_of_report(connection, base)
 
     return CompetitorReport(
         options=options,
         made_at=base.made_at,
-        changes=ticked_changes,
+        ticked_changes=ticked_changes,
         brand_uses=brand_uses,
         compared=_read_comparison(connection, base),
         unchecked=base.unchecked,
         unchecked_names=base.unchecked_names,
         examples=_read_examples(connection, options, saved_ads),
         is_unfinished=is_unfinished(connection, domains),
-        choices=form_choices,
+        all_changes=form_choices,
         names=names,
         mentions=mentions,
         left_out=left_out,
         facts=facts,
         repeats=read_repeats(connection, sample_ads, options.unticked),
         shops=unticked.shorten_quotes(connection, redact_shops(hidden, shops)),
-        more_shops=base.listed - len(shops),
+        more_shops=base.domain_count - len(shops),
         early_counts=early_counts,
         news_warnings=_describe_missing_news(connection, options, names),
     )
@@ -200,7 +201,7 @@ def _read_all_changes(
     hidden: HiddenDomains,
     *,
     is_over: bool,
-) -> list[RivalChanges]:
+) -> list[RivalRows]:
     """Return each rival's rows, whether ticked or not."""
     options = base.options
     rivals = [entry.domain for entry in base.standings if entry.domain != options.client]
@@ -218,7 +219,7 @@ def _read_all_changes(
         in_detail=rivals[:MAX_DETAILED_RIVALS],
         with_volume_changes=options.with_volume_changes,
         unticked=options.unticked,
-        listed=main_rows,
+        main_row_limit=main_rows,
         with_feeds=options.is_concise,
         with_payers=not options.is_sent,
         is_over=is_over,
@@ -230,23 +231,23 @@ def _read_all_changes(
 
 def _select_ticked(
     options: ReportOptions,
-    all_changes: Sequence[RivalChanges],
+    all_changes: Sequence[RivalRows],
     mentions: Sequence[MentionRows],
     left_out: Collection[str],
-) -> Sequence[RivalChanges]:
+) -> Sequence[RivalRows]:
     """Return the rows that the client gets, for each rival that has any."""
     ticked_changes = []
     for rival in all_changes:
         ticked = without_unticked(rival, left_out)
-        if ticked.listed or ticked.more:
+        if ticked.main_rows or ticked.more:
             ticked_changes.append(ticked)
-    return with_mentions(ticked_changes, mentions, options.ticked or ())
+    return with_mentions(ticked_changes, mentions, options.confirmed or ())
 
 
-def _all_rows(changes: Sequence[RivalChanges]) -> list[RivalChange]:
-    rows: list[RivalChange] = []
+def _all_rows(changes: Sequence[RivalRows]) -> list[ReportRow]:
+    rows: list[ReportRow] = []
     for rival in changes:
-        rows += [*rival.listed, *rival.further]
+        rows += rival.rows
     return rows
 
 
@@ -298,27 +299,27 @@ def _read_early_counts(connection: Connection, base: Report) -> Mapping[DomainNa
 
 
 def _read_left_out_keys(
-    connection: Connection, options: ReportOptions, changes: Sequence[RivalChanges]
+    connection: Connection, options: ReportOptions, changes: Sequence[RivalRows]
 ) -> set[str]:
     """Return the keys of unticked rows, rows newer than a legacy link, and unconfirmed rows.
 
     An unconfirmed row is included in the report if the author has ticked it.
     """
     left_out = _read_unseen_keys(connection, options, changes).union(options.unticked)
-    if options.ticked is not None:
-        left_out |= unconfirmed_keys(changes).difference(options.ticked)
+    if options.confirmed is not None:
+        left_out |= unconfirmed_keys(changes).difference(options.confirmed)
     return left_out
 
 
 def _read_unseen_keys(
-    connection: Connection, options: ReportOptions, changes: Sequence[RivalChanges]
+    connection: Connection, options: ReportOptions, changes: Sequence[RivalRows]
 ) -> set[str]:
     """Return the keys of the rows that were found only after a link had been created."""
     if not options.is_sent:
         return set()
     rows = _all_rows(changes)
     event_ids = [event_id for row in rows for event_id in row.event_ids]
-    sent_at = options.listed_by
+    sent_at = options.sent_at
     query = t"""
         SELECT id
         FROM events later
@@ -336,23 +337,23 @@ def _read_unseen_keys(
     return {row.key for row in rows if unseen_ids.issuperset(row.event_ids)}
 
 
-def _split_off_unconfirmed(changes: RivalChanges) -> RivalChanges:
+def _split_off_unconfirmed(changes: RivalRows) -> RivalRows:
     """Give each unconfirmed offer nested under a volume change its own row, to be ticked."""
     added = []
-    for row in (*changes.listed, *changes.further):
-        for nested in row.under:
+    for row in changes.rows:
+        for nested in row.nested_rows:
             if nested.is_doubted:
-                added.append(replace(nested, place=row.place))
-    return replace(changes, further=[*changes.further, *added], more=changes.more + len(added))
+                added.append(replace(nested, rank=row.rank))
+    return replace(
+        changes, collapsed_rows=[*changes.collapsed_rows, *added], more=changes.more + len(added)
+    )
 
 
-def _read_ads_of_rows(
-    connection: Connection, changes: Sequence[RivalChanges]
-) -> Sequence[StoredAd]:
+def _read_ads_of_rows(connection: Connection, changes: Sequence[RivalRows]) -> Sequence[StoredAd]:
     """Return the example ad of each main row that has one: a launch, offer change or mention."""
     keys = []
     for rival in changes:
-        keys += [row.ad_key for row in rival.listed if row.sentence and row.ad_key]
+        keys += [row.ad_key for row in rival.main_rows if row.sentence and row.ad_key]
     ads = read_ads_by_key(connection, set(keys))
     return [ads[key] for key in keys if key in ads]
 
@@ -389,7 +390,7 @@ def _read_facts(
 
         marked = []
         for event in volume_changes:
-            is_unseen = options.listed_by is not None and event.known_at > options.listed_by
+            is_unseen = options.sent_at is not None and event.known_at > options.sent_at
             if not (is_unseen or unticked.hides_event(event)):
                 marked.append(event)
         facts[domain] = replace(entry, volume_changes=marked)

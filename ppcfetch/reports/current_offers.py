@@ -144,7 +144,7 @@ def read_main_offers(
     selection: OfferSelection, domains: Sequence[DomainName], limit: int
 ) -> Sequence[Shop]:
     """Return a shop for each domain, with up to `limit` offers of each benefit."""
-    shops = load_shops(selection, domains, selection.current(domains, limit))
+    shops = load_shops(selection, domains, selection.most_advertised(domains, limit))
     return _mark_other_offers(selection, shops)
 
 
@@ -195,11 +195,11 @@ def _select_top_offers(
 ) -> Sequence[CurrentOfferRow]:
     """Return the offers that a report shows even if they are not pinned."""
     if options.with_volume_changes:
-        rows = selection.current(domains, _MAX_PER_BENEFIT)
+        rows = selection.most_advertised(domains, _MAX_PER_BENEFIT)
     else:
         # Only links from early releases lack volume changes. They showed the lowest prices, and
         # must go on doing so, because their authors had no chance to untick any other offer.
-        rows = selection.best(domains, _MAX_PER_BENEFIT)
+        rows = selection.best_for_buyer(domains, _MAX_PER_BENEFIT)
     if options.is_concise:
         return _drop_rare_offers(rows)
     return rows
@@ -225,7 +225,7 @@ def find_offers(
     selection = OfferSelection(
         connection, [domain], options.period, options.user_id, clients=[options.client]
     )
-    rows = selection.find(domain, words=words, limit=_MAX_SEARCH_RESULTS)
+    rows = selection.search(domain, words=words, limit=_MAX_SEARCH_RESULTS)
     [shop] = _mark_other_offers(selection, load_shops(selection, [domain], rows))
     omitted = rows[0].total_matches - len(rows) if rows else 0
     return shop.offers, omitted
@@ -237,15 +237,15 @@ def load_shops(
     """Return a shop for each domain, and load the ad text of its offers among `rows`."""
     confirmed_rows = [row for row in rows if not row.is_doubted]
     offers = offers_from_rows(selection, confirmed_rows, current=rows)
-    return fill_shops(selection.connection, domains, selection.period, current=rows, offers=offers)
+    return build_shops(selection.connection, domains, selection.period, current=rows, offers=offers)
 
 
 def _mark_other_offers(selection: OfferSelection, shops: Sequence[Shop]) -> list[Shop]:
-    with_others = selection.with_other_offers([shop.domain for shop in shops])
+    with_others = selection.domains_with_other_offers([shop.domain for shop in shops])
     return [replace(shop, has_other_offers=shop.domain.name in with_others) for shop in shops]
 
 
-def fill_shops(
+def build_shops(
     connection: Connection,
     domains: Sequence[DomainName],
     period: ReportPeriod,

@@ -25,7 +25,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.reports.brand_use import read_brand_uses
-from ppcfetch.reports.changes import RivalChange
+from ppcfetch.reports.changes import ReportRow
 from ppcfetch.reports.hidden_domains import HiddenDomains
 from ppcfetch.reports.mention_rows import is_mention, read_mention_rows
 from ppcfetch.reports.redaction import redact_brand_uses
@@ -43,7 +43,7 @@ _NEW_TEXT_KINDS = frozenset(
 )
 
 
-def row_dependencies(domain: DomainName, row: RivalChange) -> list[str]:
+def row_dependencies(domain: DomainName, row: ReportRow) -> list[str]:
     """Return the dependencies of a row about a rival."""
     dependencies = [domain.name]
     if is_mention(row):

@@ -39,7 +39,9 @@ class ReportDraft:
     @classmethod
     def of(cls, options: ReportOptions) -> ReportDraft:
         """Extract the draft from the report options."""
-        return cls(options.period, options.comment, frozenset(options.ticked or ()), options.edits)
+        return cls(
+            options.period, options.comment, frozenset(options.confirmed or ()), options.edits
+        )
 
     @classmethod
     def of_fields(cls, period: ReportPeriod, fields: Fields) -> ReportDraft:

@@ -17,7 +17,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import list_entry_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.reports.changes import RivalChange, RivalChanges
+from ppcfetch.reports.changes import ReportRow, RivalRows
 from ppcfetch.reports.user_text import parse_line
 
 MAX_NAME, MAX_WORDING = 60, 400
@@ -40,18 +40,18 @@ class Edits:
     wordings: Mapping[str, str] = field(default_factory=dict, hash=False)
     """The author's sentence for a row, by the row's key."""
 
-    def key_of(self, row: RivalChange) -> str:
+    def key_of(self, row: ReportRow) -> str:
         """Return the key under which a row was reworded, or else its present key."""
         for key in (row.key, *row.former_keys):
             if key in self.wordings:
                 return key
         return row.key
 
-    def wording_of(self, row: RivalChange) -> str:
+    def wording_of(self, row: ReportRow) -> str:
         """Return the author's sentence for a row, if there is one."""
         return self.wordings.get(self.key_of(row), "")
 
-    def is_lead(self, row: RivalChange) -> bool:
+    def is_lead(self, row: ReportRow) -> bool:
         """Return whether the author has chosen a row to open the report."""
         return bool(self.lead) and self.lead in (row.key, *row.former_keys)
 
@@ -62,7 +62,7 @@ class Edits:
         wordings = {key: text for key, text in self.wordings.items() if key_domain(key) in domains}
         return replace(self, names=names, pins=pins, wordings=wordings)
 
-    def promote(self, changes: RivalChanges) -> RivalChanges:
+    def promote(self, changes: RivalRows) -> RivalRows:
         """Show each row that is reworded or chosen as the lead among its rival's main rows.
 
         A collapsed row (in `further`) moves to the main rows (`listed`). A confirmed row that is
@@ -71,21 +71,21 @@ class Edits:
         if not (self.lead or self.wordings):
             return changes
 
-        moved = [row for row in changes.further if self._is_edited(row)]
+        moved = [row for row in changes.collapsed_rows if self._is_edited(row)]
         copied = []
-        for parent in (*changes.listed, *changes.further):
-            for nested in parent.under:
+        for parent in changes.rows:
+            for nested in parent.nested_rows:
                 if self._is_edited(nested) and not nested.is_doubted:
-                    copied.append(replace(nested, place=parent.place))
+                    copied.append(replace(nested, rank=parent.rank))
 
         return replace(
             changes,
-            listed=[*changes.listed, *moved, *copied],
-            further=[row for row in changes.further if row not in moved],
+            main_rows=[*changes.main_rows, *moved, *copied],
+            collapsed_rows=[row for row in changes.collapsed_rows if row not in moved],
             more=changes.more - len(moved),
         )
 
-    def _is_edited(self, row: RivalChange) -> bool:
+    def _is_edited(self, row: ReportRow) -> bool:
         return self.is_lead(row) or bool(self.wording_of(row))
 
 

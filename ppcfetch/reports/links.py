@@ -187,8 +187,8 @@ def _insert_link(connection: Connection, options: ReportOptions) -> int | None:
     notes = json.dumps({ad.id: ad.note for ad in options.saved})
     # A null in `ticked` or `edits` marks a report in an older layout; see `_options_from_row`.
     ticked = None
-    if options.ticked is not None:
-        ticked = sorted(options.ticked)
+    if options.confirmed is not None:
+        ticked = sorted(options.confirmed)
     edits = None
     if options.is_concise:
         edits = msgspec.json.encode(options.edits, order="sorted").decode()
@@ -339,7 +339,7 @@ def _options_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> ReportOpt
         list_id=row.list_id,
         client=DomainName(row.client),
         period=ReportPeriod(row.first_day, row.last_day),
-        listed_by=row.created_at,
+        sent_at=row.created_at,
         rivals=rivals,
         sender=row.sender,
         comment=row.comment,
@@ -350,7 +350,7 @@ def _options_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> ReportOpt
         findings=frozenset(row.findings),
         client_name=row.client_name,
         unticked=frozenset(row.unticked),
-        ticked=ticked,
+        confirmed=ticked,
         edits=msgspec.convert(row.edits or {}, Edits),
         is_concise=row.edits is not None,
     )

@@ -18,7 +18,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, isolate_bidi, sanitise_text
 from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.sentences.line import fill_template
-from ppcfetch.reports.changes import RivalChange, RivalChanges
+from ppcfetch.reports.changes import ReportRow, RivalRows
 from ppcfetch.reports.report import ReportOptions
 
 _MENTION_RANK = -1
@@ -32,7 +32,7 @@ class MentionRows:
     """One rival's quotations, by descending ad count. `more` counts the omitted ones."""
 
     domain: DomainName
-    rows: Sequence[RivalChange]
+    rows: Sequence[ReportRow]
     more: int
     unticked: Collection[str] = ()
     """The quotations that the author has not ticked, including the omitted ones."""
@@ -56,20 +56,20 @@ def read_mention_rows(
     for mention in read_mentions_of_client(connection, options):
         if mention.rival.name in names:
             by_rival[mention.rival].append(mention)
-    ticked = options.ticked or ()
+    ticked = options.confirmed or ()
     result = []
     for rival, mentions in by_rival.items():
         all_rows = [_build_row(mention, names[rival.name]) for mention in mentions]
         rows = _without_repeats(all_rows)
-        unticked = [row.words for row in rows if row.key not in ticked]
+        unticked = [row.subject for row in rows if row.key not in ticked]
         offered = rows[:_MAX_ROWS] + [row for row in rows[_MAX_ROWS:] if row.key in ticked]
         result.append(MentionRows(rival, offered, len(mentions) - len(offered), unticked))
     return result
 
 
-def _without_repeats(rows: Sequence[RivalChange]) -> list[RivalChange]:
+def _without_repeats(rows: Sequence[ReportRow]) -> list[ReportRow]:
     """Keep only the first row of each quotation, at the position of its last row."""
-    rows_by_key: dict[str, RivalChange] = {}
+    rows_by_key: dict[str, ReportRow] = {}
     for row in rows:
         first_row = rows_by_key.pop(row.key, row)
         rows_by_key[row.key] = first_row
@@ -77,8 +77,8 @@ def _without_repeats(rows: Sequence[RivalChange]) -> list[RivalChange]:
 
 
 def with_mentions(
-    changes: Sequence[RivalChanges], mentions: Sequence[MentionRows], ticked: Collection[str]
-) -> Sequence[RivalChanges]:
+    changes: Sequence[RivalRows], mentions: Sequence[MentionRows], ticked: Collection[str]
+) -> Sequence[RivalRows]:
     """Return the rivals' changes with the ticked mentions before all other rows."""
     changes_by_rival = {rival.domain: rival for rival in changes}
     mentioning = {}
@@ -86,17 +86,17 @@ def with_mentions(
         ticked_rows = [row for row in rival.rows if row.key in ticked]
         if not ticked_rows:
             continue
-        no_changes = RivalChanges(rival.domain, listed=(), more=0)
+        no_changes = RivalRows(rival.domain, main_rows=(), more=0)
         rival_changes = changes_by_rival.get(rival.domain, no_changes)
-        listed = [*ticked_rows, *rival_changes.listed]
-        mentioning[rival.domain] = replace(rival_changes, listed=listed)
+        main_rows = [*ticked_rows, *rival_changes.main_rows]
+        mentioning[rival.domain] = replace(rival_changes, main_rows=main_rows)
     other_rivals = [rival for rival in changes if rival.domain not in mentioning]
     return [*mentioning.values(), *other_rivals]
 
 
-def is_mention(row: RivalChange) -> bool:
+def is_mention(row: ReportRow) -> bool:
     """Return whether a row quotes an ad that names the client."""
-    return row.place == _MENTION_RANK
+    return row.rank == _MENTION_RANK
 
 
 def find_quotation(key: str, texts: Sequence[str]) -> str:
@@ -119,17 +119,17 @@ def _row_key(rival: str, quote: str) -> str:
     return f"{rival}/mention{crc32(quote.encode())}"
 
 
-def _build_row(mention: Mention, name: str) -> RivalChange:
+def _build_row(mention: Mention, name: str) -> ReportRow:
     quote = mention.quote.text
     sentence = _("{who} named you in {ads}: {what}")
     line = fill_template(sentence, f"“{isolate_bidi(quote)}”", who=name, ads=count_ads(mention.ads))
-    return RivalChange(
-        words=quote,
+    return ReportRow(
+        subject=quote,
         day=mention.since,
         ad_key=(mention.rival.name, mention.advertiser_id, mention.quote.creative_id),
         key=_row_key(mention.rival.name, quote),
         note=_("read from a picture") if mention.quote.from_picture else "",
         sentence=f"{line.sentence}.",
-        place=_MENTION_RANK,
+        rank=_MENTION_RANK,
         line=replace(line, is_sentence=True),
     )

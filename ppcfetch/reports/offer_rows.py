@@ -41,5 +41,5 @@ class TopOfferRow(OfferRow, Protocol):
     """Whether a page may list it. After a cut from $80 to $60, only the offer at $60 is listed."""
     total_offers: int
     total_listable: int
-    of_rivals: Mapping[str, int] | None
+    rival_change_counts: Mapping[str, int] | None
     """The number of major changes by rivals, by state; None if there are none."""

@@ -64,15 +64,15 @@ class OfferSelection:
         names = [domain.name for domain in domains]
         candidates = _read_owner_candidates(connection, names, period)
         candidates.update(read_user_verdicts(connection, names, viewer))
-        self.payers = read_period_advertisers(
+        self.owner_names = read_period_advertisers(
             connection, candidates, (period.first, period.last), viewer, clients=clients
         )
         """The owners' advertisers: the name to print beside their ads, by domain and ID."""
         self._owner_ids: defaultdict[str, list[str]] = defaultdict(list)
-        for domain, advertiser_id in self.payers:
+        for domain, advertiser_id in self.owner_names:
             self._owner_ids[domain].append(advertiser_id)
 
-    def every(self) -> Sequence[OfferRow]:
+    def all_offers(self) -> Sequence[OfferRow]:
         """Return all offers, except those whose only news in the period is being replaced."""
         select_offers = t"""
             {self._with_shops(self._domains, steady_since=None)}
@@ -132,7 +132,8 @@ class OfferSelection:
             )
             SELECT domain, topic, advertiser_id, is_owners, has_ended, ads, state, is_listable,
                 CAST(news -> 'id' AS bigint) AS event_id,
-                total_offers, total_listable, ({count_major_changes_of_rivals}) AS of_rivals
+                total_offers, total_listable,
+                ({count_major_changes_of_rivals}) AS rival_change_counts
             FROM (
                 SELECT *
                 FROM (SELECT * FROM classified UNION ALL ({top_steady_offers})) candidates
@@ -148,7 +149,7 @@ class OfferSelection:
         """
         return self._run(select_top_offers)
 
-    def current(
+    def most_advertised(
         self, domains: Sequence[DomainName], limit: int | None
     ) -> Sequence[CurrentOfferRow]:
         """Return the owners' offers on the period's last day, those with the most ads first.
@@ -156,7 +157,7 @@ class OfferSelection:
         Each shop gets up to `limit` offers of each benefit, or all of them if that is None.
         """
         if limit is None:
-            return self.best(domains, limit=None)
+            return self.best_for_buyer(domains, limit=None)
 
         # Ranking all offers would be wasted. An offer's rank is the number of comparable offers
         # that sort no later, by cost, then by descending ads, then by topic.
@@ -192,7 +193,9 @@ class OfferSelection:
         """
         return self._run(select_most_advertised)
 
-    def best(self, domains: Sequence[DomainName], limit: int | None) -> Sequence[CurrentOfferRow]:
+    def best_for_buyer(
+        self, domains: Sequence[DomainName], limit: int | None
+    ) -> Sequence[CurrentOfferRow]:
         """Return the current offers that are best for the buyer, those with the most ads first.
 
         Each shop gets up to `limit` offers of each benefit and unit, or all if that is None.
@@ -214,7 +217,7 @@ class OfferSelection:
         """
         return self._run(select_best_offers)
 
-    def find(
+    def search(
         self,
         domain: DomainName,
         *,
@@ -259,8 +262,8 @@ class OfferSelection:
         """
         return self._run(select_matches)
 
-    def with_other_offers(self, domains: Sequence[DomainName]) -> Collection[str]:
-        """Return the domains for which `current` omits an offer made only by third parties."""
+    def domains_with_other_offers(self, domains: Sequence[DomainName]) -> Collection[str]:
+        """Return the domains with a current offer that only third parties make."""
         period = self.period
         has_third_parties = t"""EXISTS (
             SELECT FROM domain_advertisers

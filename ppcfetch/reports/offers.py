@@ -163,7 +163,7 @@ class Offer:
 
 def read_all_offers(selection: OfferSelection, current: Sequence[CurrentOfferRow]) -> list[Offer]:
     """Return all offers of a selection: by state, then the latest to begin or end first."""
-    return sorted(offers_from_rows(selection, selection.every(), current), key=_sort_key)
+    return sorted(offers_from_rows(selection, selection.all_offers(), current), key=_sort_key)
 
 
 def offers_from_rows(
@@ -193,7 +193,7 @@ def offers_from_rows(
         if not row.is_owners:
             name = names.get(row.advertiser_id) or row.advertiser_id
             offer = replace(offer, paid_by=name, is_by_other=verdicts.get(account) is Verdict.OTHER)
-        elif payer := selection.payers.get(account):
+        elif payer := selection.owner_names.get(account):
             offer = replace(offer, payer=payer)
 
         # Without an `event_id`, the event is not the offer's news in this period.

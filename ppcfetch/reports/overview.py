@@ -29,7 +29,7 @@ from ppcfetch.reports.active_ads import count_active_ads
 from ppcfetch.reports.current_offers import (
     MAIN_OFFERS_PER_BENEFIT,
     Shop,
-    fill_shops,
+    build_shops,
     read_main_offers,
 )
 from ppcfetch.reports.offer_coverage import read_offer_coverage
@@ -75,7 +75,7 @@ class ListOffers:
     """The total number of offers in the period, which is the row count of the export."""
     more: int = 0
     """How many further offers could be listed, not counting those replaced by a later offer."""
-    of_rivals: Mapping[OfferState, int] = field(default_factory=dict)
+    rival_change_counts: Mapping[OfferState, int] = field(default_factory=dict)
     """How many of the rivals' offers had a major change, by state."""
     steps: Mapping[tuple[str, int], OfferSteps] = field(default_factory=dict)
     """The charts of prices and discounts, by domain and offer ID."""
@@ -86,7 +86,7 @@ class ListOverview:
     """What the page of a list with rivals shows."""
 
     period: ReportPeriod
-    listed: ListOffers
+    list_offers: ListOffers
     """The list's domains and their offers."""
     max_active_ads: int
     """The most active ads that any of the charted domains has at the end of the period."""
@@ -100,7 +100,7 @@ class ListOverview:
     """Whether ads are still being read, or history is being backfilled."""
     opening: DetailedRow | None = None
     """The news that opens the page: a rival's biggest change, or else the first eligible row."""
-    further: Mapping[DomainName, int] = field(default_factory=dict)
+    omitted_updates: Mapping[DomainName, int] = field(default_factory=dict)
     """For each domain with any change, the number of updates that no page lists; descending."""
 
 
@@ -120,9 +120,9 @@ def read_list_offers(
     roles = read_roles(connection, list_id)
     domains = compared_domains(roles)
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
-    current = selection.current(domains, limit=None)
+    current = selection.most_advertised(domains, limit=None)
     offers = read_all_offers(selection, current)
-    shops = fill_shops(connection, domains, period, current=current, offers=offers)
+    shops = build_shops(connection, domains, period, current=current, offers=offers)
 
     coverages = read_offer_coverage(connection, domains, period).values()
     extents = read_extents(connection, domains).values()
@@ -159,7 +159,7 @@ def _read_top_offers(
     first_days = {OfferInAd(*offer.ad_key, offer.topic): offer.first_day for offer in offers}
     charts = read_steps(connection, first_days, period.charted)
     totals = rows[0]  # Every row carries the same totals.
-    changes_of_rivals = totals.of_rivals or {}
+    changes_of_rivals = totals.rival_change_counts or {}
     return ListOffers(
         roles,
         offers,
@@ -167,7 +167,9 @@ def _read_top_offers(
         shops,
         count=totals.total_offers,
         more=totals.total_listable - len(offers),
-        of_rivals={OfferState(state): count for state, count in changes_of_rivals.items()},
+        rival_change_counts={
+            OfferState(state): count for state, count in changes_of_rivals.items()
+        },
         steps={(offer.domain, offer.topic): chart for offer, chart in charts.items()},
     )
 
@@ -208,7 +210,7 @@ def read_overview(
         opening = in_tense_of(period, opening, is_over=is_over)
     return ListOverview(
         period=period,
-        listed=list_offers,
+        list_offers=list_offers,
         max_active_ads=max(active_ads.values(), default=0),
         events=[in_tense_of(period, row, is_over=is_over) for row in page_rows],
         warnings=sum(is_warning(row) for row in updates),
@@ -216,7 +218,7 @@ def read_overview(
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
         opening=opening,
-        further=_count_omitted(news, omitted_updates),
+        omitted_updates=_count_omitted(news, omitted_updates),
     )
 
 

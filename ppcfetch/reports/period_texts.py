@@ -37,7 +37,7 @@ def read_main_offer_texts(
     """Return the main offers of each domain whose offers are known; "" if it makes none."""
     domains = compared_domains(roles)
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
-    rows = selection.current(domains, MAIN_OFFERS_PER_BENEFIT)
+    rows = selection.most_advertised(domains, MAIN_OFFERS_PER_BENEFIT)
     texts = {}
     for shop in load_shops(selection, domains, rows):
         # We may say that a shop offers nothing only if its ads were read for some of the period.

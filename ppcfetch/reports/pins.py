@@ -35,7 +35,7 @@ def select_pinned(
     successors = _read_successors(
         selection.connection, domain, list(pins_by_topic), selection.period.last
     )
-    current_offers = selection.find(domain, topics=[row.topic for row in successors])
+    current_offers = selection.search(domain, topics=[row.topic for row in successors])
     offers_by_topic = {offer.topic: offer for offer in current_offers}
 
     offers_by_pin = {}

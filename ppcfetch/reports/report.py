@@ -51,7 +51,7 @@ class ReportOptions:
     list_id: int
     client: DomainName
     period: ReportPeriod
-    listed_by: datetime | None = None
+    sent_at: datetime | None = None
     """When the report's link was created, if any. Domains added to the list later are left out."""
     rivals: Sequence[DomainName] | None = None
     """None means all other domains of the list, as in legacy links."""
@@ -68,7 +68,7 @@ class ReportOptions:
     """What the report calls the client. If empty, it uses the domain."""
     unticked: Collection[str] = ()
     """The keys of the rows about rivals that are left out."""
-    ticked: Collection[str] | None = None
+    confirmed: Collection[str] | None = None
     """The keys of the ticked opt-in rows. None, in legacy links, admits all unconfirmed rows."""
     with_volume_changes: bool = True
     """Whether to list launches, stops and the like, and the most advertised offers.
@@ -83,7 +83,7 @@ class ReportOptions:
     @property
     def is_sent(self) -> bool:
         """Whether these are the options of an existing link, which the author cannot change."""
-        return self.listed_by is not None
+        return self.sent_at is not None
 
     @property
     def rival_names(self) -> list[str] | None:
@@ -115,7 +115,7 @@ class Report:
     made_at: datetime
     standings: Sequence[DomainInPeriod]
     """One entry per compared domain, by descending ad count."""
-    listed: int
+    domain_count: int
     """The number of domains that the report covers, checked or not."""
     unchecked: int
     """How many domains have no counts, for want of a complete check since the period began."""
@@ -165,7 +165,7 @@ def read_base_report(connection: Connection, options: ReportOptions) -> Report:
         options=options,
         made_at=summary.made_at,
         standings=_read_standings(connection, options),
-        listed=summary.domain_count,
+        domain_count=summary.domain_count,
         unchecked=summary.unchecked_count,
         unchecked_names=[DomainName(name) for name in summary.unchecked_names or ()],
     )
@@ -241,7 +241,7 @@ def _report_domains_sql(options: ReportOptions) -> Template:
         FROM ({followed}) followed
         LEFT JOIN domains USING (domain)
         -- A link does not gain the domains that joined the list after it was created.
-        WHERE since <= coalesce(CAST({options.listed_by} AS timestamptz), 'infinity')
+        WHERE since <= coalesce(CAST({options.sent_at} AS timestamptz), 'infinity')
             AND (domain = {options.client.name}
                 -- If no rivals are recorded, all domains count.
                 OR coalesce(domain = ANY(CAST({options.rival_names} AS text[])), true))

@@ -31,7 +31,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
-from ppcfetch.reports.changes import RivalChange, RivalChanges, keys_of_offers
+from ppcfetch.reports.changes import ReportRow, RivalRows, keys_of_offers
 from ppcfetch.reports.current_offers import CurrentOffer, Shop, keys_of_topics
 from ppcfetch.reports.period import DAY
 
@@ -110,7 +110,7 @@ class Unticked:
 
     keys: Collection[str]
     """The keys of everything that is left out."""
-    changes: Sequence[RivalChanges]
+    changes: Sequence[RivalRows]
     """All rows of the report, whether left out or not."""
     volume_changes: Sequence[Event] = ()
     """The volume changes of the report's domains, whether left out or not."""
@@ -177,21 +177,21 @@ class Unticked:
         return offers
 
     @cached_property
-    def _left_out_rows(self) -> dict[DomainName, list[RivalChange]]:
+    def _left_out_rows(self) -> dict[DomainName, list[ReportRow]]:
         """Each rival's left-out rows: main (`listed`), collapsed (`further`), nested (`under`)."""
         by_rival = {}
         for rival in self.changes:
             rows = []
-            for row in (*rival.listed, *rival.further):
-                rows += [row, *row.under]
+            for row in rival.rows:
+                rows += [row, *row.nested_rows]
             by_rival[rival.domain] = [row for row in rows if self._is_left_out(rival, row)]
         return by_rival
 
-    def _is_left_out(self, rival: RivalChanges, row: RivalChange) -> bool:
+    def _is_left_out(self, rival: RivalRows, row: ReportRow) -> bool:
         if any(key in self.keys for key in (row.key, *row.former_keys)):
             return True
         # One checkbox unticks all of a rival's collapsed rows.
-        return rival.key_of_further in self.keys and row in rival.further
+        return rival.collapsed_rows_key in self.keys and row in rival.collapsed_rows
 
     def _shows_unticked_quote(self, stored: StoredAd) -> bool:
         words = stored.content.words
@@ -206,7 +206,7 @@ class Unticked:
         phrases = []
         for row in self._left_out_rows.get(stored.domain, ()):
             if row.topics:
-                phrases += [row.words, row.was]
+                phrases += [row.subject, row.old_phrase]
         return any(ocr_key(phrase) in ad_text for phrase in phrases if phrase)
 
 

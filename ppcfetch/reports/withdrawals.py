@@ -10,7 +10,7 @@ When the client opens the link, a dependency may have become invalid in three wa
 - An ad was edited later, or another event now reports the same change. The claim stays.
 
 A *fall* is a stop or cutback in advertising, and an *idle claim* is a remark such as "no ads since
-22 September". `options.listed_by` is when the link was created. The column `events.move` holds the
+22 September". `options.sent_at` is when the link was created. The column `events.move` holds the
 details of a copy change as JSON. Withdrawal dates are in `revised_claims`. That table, events and
 mentions are never pruned, so corrections last.
 """
@@ -127,7 +127,7 @@ def _read_reported_events(
                 SELECT redating.revised_at
                 FROM revised_claims redating
                 WHERE redating.domain = events.domain AND redating.claim = 'day:' || events.id
-                    AND redating.revised_at > {options.listed_by}
+                    AND redating.revised_at > {options.sent_at}
                     AND events.day < {options.period.first}
             ) AS backdated_at
         FROM events
@@ -235,7 +235,7 @@ def _read_withdrawn_falls(
             AND claim = 'event:' || events.id
             AND is_withdrawn AND kind IN ({Kind.ADS_STOPPED}, {Kind.ADS_CUT_BACK})
             AND day < {options.period.last}
-            AND revised_at > {options.listed_by}
+            AND revised_at > {options.sent_at}
         ORDER BY revised_at DESC
     """
     falls = run_sql(connection, query).all()
@@ -291,7 +291,7 @@ def _read_late_ad_time(
         LEFT JOIN fetch_times ON fetch_times.fetch_id = ads.first_fetch_id
         WHERE ads.format = ANY(CAST({formats} AS smallint[])) AND ads.domain = {domain}
             AND ads.last_shown >= {shown_from} AND ads.first_shown < {start_of(counted_on)}
-            AND {found_at} > {options.listed_by}
+            AND {found_at} > {options.sent_at}
             -- Skip ads that merely shift the date of a stop.
             AND NOT EXISTS (
                 SELECT FROM events
@@ -313,7 +313,7 @@ def _read_misread_uses(
     query = t"""
         SELECT claim, revised_at FROM revised_claims
         WHERE domain = {options.client.name} AND claim = ANY(CAST({uses} AS text[]))
-            AND revised_at > {options.listed_by}
+            AND revised_at > {options.sent_at}
     """
     for dependency, revised_at in run_sql(connection, query).all():
         remaining = read_brand_uses(connection, options, keys_of_kind(BRAND_USE, [dependency]))

@@ -78,7 +78,7 @@ def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Ma
         offers=_MAX_OFFERS if has_all_offers else _INITIAL_OFFERS,
         is_over=is_over(period),
     )
-    list_offers = overview.listed
+    list_offers = overview.list_offers
     context = {
         "overview": overview,
         "opening": _opening_sentence(overview),
@@ -118,7 +118,7 @@ def name_period(period: ReportPeriod) -> str:
 
 def _panels_context(overview: ListOverview) -> Mapping[str, object]:
     """Return the template context of `lists/facts.html`, which shows one page of panels."""
-    roles, period = overview.listed.roles, overview.period
+    roles, period = overview.list_offers.roles, overview.period
     page = request.args.get("facts", 1, type=int)
     facts_page = services().catalogue.read(
         read_facts_page, roles, period, require_user().id, page=page, is_over=is_over(period)

@@ -9,14 +9,14 @@ from datetime import date
 
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.reports.changes import RivalChange, RivalChanges
+from ppcfetch.reports.changes import ReportRow, RivalRows
 from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.mention_rows import is_mention
 
 
 @dataclass(frozen=True, slots=True)
 class _Row:
-    change: RivalChange
+    change: ReportRow
     is_included: bool = True
     """Whether the row is in the report that the client sees."""
     has_fields: bool = False
@@ -29,7 +29,7 @@ class _Chapter:
     folded: Sequence[_Row]
     more: int
     """How many changes the report counts without showing them as main rows."""
-    further: RivalChanges | None = None
+    further: RivalRows | None = None
     """In the form: the rival's changes, if its collapsed rows have a common checkbox."""
     has_ads: bool = False
     is_included: bool = True
@@ -39,8 +39,8 @@ def chapters_of(
     report: CompetitorReport, ticked_ads: Mapping[DomainName, Sequence[StoredAd]], *, in_form: bool
 ) -> Mapping[DomainName, _Chapter]:
     """Return a chapter for each rival with rows or figures, those with news first."""
-    included = {rival.domain: rival for rival in report.changes}
-    offered = {rival.domain: rival for rival in report.choices} if in_form else {}
+    included = {rival.domain: rival for rival in report.ticked_changes}
+    offered = {rival.domain: rival for rival in report.all_changes} if in_form else {}
     with_ads = [domain for domain, facts in report.facts.items() if facts.ads]
     rivals = [domain for domain in report.facts if domain != report.options.client]
     if not report.options.with_volume_changes:  # The author of this legacy link saw only rows.
@@ -51,10 +51,10 @@ def chapters_of(
     ]
     chapters = {}
     for domain in dict.fromkeys((*with_news, *rivals, *included, *offered)):
-        chapter = _client_chapter(included.get(domain) or RivalChanges(domain, (), 0))
+        chapter = _client_chapter(included.get(domain) or RivalRows(domain, (), 0))
         if domain in offered:
             choices = offered[domain]
-            is_group_ticked = choices.key_of_further not in report.left_out
+            is_group_ticked = choices.collapsed_rows_key not in report.left_out
             chapter = _form_chapter(chapter, choices, is_group_ticked=is_group_ticked)
         is_included = domain in included or domain in rivals or bool(ticked_ads.get(domain))
         if is_included or in_form:
@@ -62,35 +62,35 @@ def chapters_of(
     return chapters
 
 
-def _has_only_earlier_removal(changes: RivalChanges, first: date) -> bool:
+def _has_only_earlier_removal(changes: RivalRows, first: date) -> bool:
     """Return whether a rival's rows only repeat that its ads were removed before the period."""
     return not changes.more and all(
-        row.is_takedown and (row.day or first) < first for row in changes.listed
+        row.is_takedown and (row.day or first) < first for row in changes.main_rows
     )
 
 
-def _client_chapter(included: RivalChanges) -> _Chapter:
+def _client_chapter(included: RivalRows) -> _Chapter:
     """Return the client's view. A single extra row is listed: counting it would save no space."""
-    listed = [_Row(change) for change in included.listed]
-    further = [_Row(change) for change in included.further]
+    listed = [_Row(change) for change in included.main_rows]
+    further = [_Row(change) for change in included.collapsed_rows]
     if included.more == len(further) == 1:
         return _Chapter(listed + further, (), 0)
     return _Chapter(listed, further, included.more)
 
 
-def _form_chapter(included: _Chapter, offered: RivalChanges, *, is_group_ticked: bool) -> _Chapter:
+def _form_chapter(included: _Chapter, offered: RivalRows, *, is_group_ticked: bool) -> _Chapter:
     """Return the author's view of a chapter, in which unticked rows keep their positions."""
     # `offered` has all rows: main (`listed`) and collapsed (`further`). Rows may share a key, and
     # only the first gets form fields. A lone collapsed row is shown as a main row (`is_short`).
     included_keys = {row.change.key for row in (*included.listed, *included.folded)}
-    is_short = is_group_ticked and offered.more == len(offered.further) <= 1
+    is_short = is_group_ticked and offered.more == len(offered.collapsed_rows) <= 1
     listed = [row for row in included.listed if is_mention(row.change)]
     collapsed = []
     with_fields: set[str] = set()
-    for index, change in enumerate((*offered.listed, *offered.further)):
+    for index, change in enumerate(offered.rows):
         row = _Row(change, change.key in included_keys, change.key not in with_fields)
         with_fields.add(change.key)
-        is_main = index < len(offered.listed)
+        is_main = index < len(offered.main_rows)
         if is_main or is_short or (row.is_included and not included.more):
             listed.append(row)
         else:

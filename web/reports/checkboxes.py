@@ -157,7 +157,7 @@ def read_checkboxes(
         saved=[saved for target, saved in content.saved_ads.items() if target in included],
         findings=included.intersection(content.findings),
         unticked=_row_keys(unticked),
-        ticked=submission.confirmed,  # The report includes ordinary rows unless they are unticked.
+        confirmed=submission.confirmed,
     )
     return CheckboxState(
         options=chosen_options,

@@ -11,7 +11,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import with_one_full_stop
 from ppcfetch.news.sentences.clause import Clause
 from ppcfetch.news.sentences.line import DOUBT_MARK
-from ppcfetch.reports.changes import RivalChange
+from ppcfetch.reports.changes import ReportRow
 from ppcfetch.reports.dependencies import row_dependencies
 from ppcfetch.reports.repeats import contains_phrase
 from web.rendering.facts import ShownFacts
@@ -20,14 +20,14 @@ _MAX_SUMMARY_LENGTH = 190
 """A summary sentence with more characters than this, about two lines, may be shortened."""
 
 
-def row_clause(domain: DomainName, row: RivalChange) -> Clause:
+def row_clause(domain: DomainName, row: ReportRow) -> Clause:
     """Return an empty clause with the dependencies of the row as a whole."""
     if clause := row.line.clause:
         return Clause((), (domain.name, *clause.dependencies), clause.is_shared)
     return Clause((), row_dependencies(domain, row))
 
 
-def opening_dependencies(domain: DomainName, row: RivalChange) -> Sequence[str]:
+def opening_dependencies(domain: DomainName, row: ReportRow) -> Sequence[str]:
     """Return the dependencies of a row's opening claim, which its date and details share."""
     frame = row_clause(domain, row)
     if frame.is_shared:
@@ -36,19 +36,19 @@ def opening_dependencies(domain: DomainName, row: RivalChange) -> Sequence[str]:
     return frame.dependencies
 
 
-def quoted_dependencies(row: RivalChange, words: str) -> Sequence[str]:
+def quoted_dependencies(row: ReportRow, words: str) -> Sequence[str]:
     """Return the dependencies of the row's phrases that occur in `words`."""
     return [key for key, phrase in row.phrases.items() if contains_phrase(words, phrase)]
 
 
-def counted_dependencies(domain: DomainName, row: RivalChange) -> Sequence[str]:
+def counted_dependencies(domain: DomainName, row: ReportRow) -> Sequence[str]:
     """Return the keys of the events that a row only counts. They too may need a correction."""
     clauses = (row_clause(domain, row), row.line.clause or Clause(), *row.line.folded_clauses)
     in_clauses = {key for clause in clauses for key in clause.all_dependencies()}
     return [key for key in row_dependencies(domain, row) if key not in in_clauses]
 
 
-def summary_clause(domain: DomainName, row: RivalChange, own_words: str) -> Clause:
+def summary_clause(domain: DomainName, row: ReportRow, own_words: str) -> Clause:
     """Return a row's sentence for the report's summary, or the author's `own_words` if given."""
     frame, line = row_clause(domain, row), row.line
     if own_words:
@@ -57,7 +57,7 @@ def summary_clause(domain: DomainName, row: RivalChange, own_words: str) -> Clau
     if line.clause is None:
         return replace(frame, parts=(row.sentence or with_one_full_stop(f"{line}."),))
     parts = line.clause.parts
-    if row.under and len(row.sentence) > _MAX_SUMMARY_LENGTH:
+    if row.nested_rows and len(row.sentence) > _MAX_SUMMARY_LENGTH:
         # Keep only the first clause. The rival's chapter has the whole sentence.
         parts = (replace(line, suffix=line.suffix.partition(";")[0]).sentence,)
     full_stop = "" if str(Clause(parts)).endswith(".") else "."  # A name may end in "Inc.".

@@ -2,8 +2,8 @@
 
 The client, such as the owner of oak.example, reads what its rivals advertised in a period. A *row*
 is one piece of news about a rival, which the author can untick. A domain's *facts* are its counts
-of running ads, with a chart and sample ads. `report.choices` has every row that the author was
-offered, and `report.changes` only the rows that the report shows.
+of running ads, with a chart and sample ads. `report.all_changes` has every row that the author was
+offered, and `report.ticked_changes` only the rows that the report shows.
 """
 
 import re
@@ -22,7 +22,7 @@ from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, isolate_bidi, number, sanitise_text
 from ppcfetch.news_kinds import NEWS, Kind
-from ppcfetch.reports.changes import RivalChange, keys_of_offers, unconfirmed_keys
+from ppcfetch.reports.changes import ReportRow, keys_of_offers, unconfirmed_keys
 from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.dependencies import FALL, IDLE
 from ppcfetch.reports.period import ReportPeriod
@@ -57,9 +57,9 @@ def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mappi
         ticked_ads[domain] = [
             ad for ad in domain_facts.ads if _key_of_ad(report, ad) not in report.left_out
         ]
-    rows: list[RivalChange] = []
-    for rival in report.changes:
-        rows += [*rival.listed, *rival.further]
+    rows: list[ReportRow] = []
+    for rival in report.ticked_changes:
+        rows += rival.rows
 
     return {
         "in_form": in_form,
@@ -71,8 +71,8 @@ def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mappi
         "rows": rows,
         "ticked_ads": ticked_ads,
         "without_rows": describe_rivals_without_rows(report, facts),
-        "unconfirmed": len(unconfirmed_keys(report.choices).intersection(report.left_out)),
-        "offers_of_unticked_rows": keys_of_offers(report.choices, options.unticked),
+        "unconfirmed": len(unconfirmed_keys(report.all_changes).intersection(report.left_out)),
+        "offers_of_unticked_rows": keys_of_offers(report.all_changes, options.unticked),
         **_comparison_context(report, facts),
         **_template_functions(report),
     }
@@ -95,11 +95,13 @@ def _comparison_context(
             idle_dependencies[domain] = shown.idle_dependency
     return {
         "facts": facts,
-        "counted": {domain: facts.get(domain) for domain in counted},
-        "uncharted": {domain: Uncharted(count) for domain, count in report.early_counts.items()},
-        "uncounted": _uncounted_names(report),
+        "compared_facts": {domain: facts.get(domain) for domain in counted},
+        "early_figures": {
+            domain: Uncharted(count) for domain, count in report.early_counts.items()
+        },
+        "names_without_figures": _uncounted_names(report),
         "shops": shops,
-        "idle": idle_dependencies,
+        "idle_dependencies": idle_dependencies,
         "key_of_figures": key_of_figures(report),
         "has_figures": key_of_figures(report) not in report.left_out,
         "has_daily_counts": _mixes_averages_with_daily_counts(report, facts),
@@ -130,7 +132,7 @@ def _mixes_averages_with_daily_counts(
     report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
 ) -> bool:
     """Return whether to explain that the table's averages differ from the counts in the news."""
-    for rival in report.changes:
+    for rival in report.ticked_changes:
         shown = facts.get(rival.domain)
         if shown is not None and shown.facts.numbers.is_average and shown.chart.events:
             return True
@@ -150,8 +152,8 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     today = archive_day(report.made_at)
     axis = axis_of_report(report.options.period, today)
     rivals_with_ending = set()
-    for rival in report.choices:
-        if any(_is_ending(row) for row in rival.listed):
+    for rival in report.all_changes:
+        if any(_is_ending(row) for row in rival.main_rows):
             rivals_with_ending.add(rival.domain)
 
     shown_by_domain = {}
@@ -179,7 +181,7 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     return shown_by_domain
 
 
-def _is_ending(row: RivalChange) -> bool:
+def _is_ending(row: ReportRow) -> bool:
     return row.is_takedown or row.label == NEWS[Kind.ADS_STOPPED].label
 
 

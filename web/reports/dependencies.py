@@ -12,7 +12,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.reports.brand_use import BrandUse
-from ppcfetch.reports.changes import RivalChange
+from ppcfetch.reports.changes import ReportRow
 from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.offers import Offer
 from web.reports.clauses import (
@@ -21,7 +21,7 @@ from web.reports.clauses import (
 )
 
 
-def of_rows(domain: DomainName, rows: Iterable[RivalChange]) -> str:
+def of_rows(domain: DomainName, rows: Iterable[ReportRow]) -> str:
     """Return the dependencies of a group of rows: the rival, and each row's opening claim."""
     keys = [domain.name]
     for row in rows:
@@ -32,11 +32,11 @@ def of_rows(domain: DomainName, rows: Iterable[RivalChange]) -> str:
 def of_offer(report: CompetitorReport, offer: Offer) -> str:
     """Tie an offer in the table to the rows that report it, since its price may be misread."""
     keys = []
-    for rival in report.choices:
+    for rival in report.all_changes:
         if rival.domain != offer.domain:
             continue
-        for parent in (*rival.listed, *rival.further):
-            for row in parent.under or (parent,):  # A row may group several others under it.
+        for parent in rival.rows:
+            for row in parent.nested_rows or (parent,):  # A row may group several others under it.
                 if list(row.topics) == [offer.topic]:
                     keys.append(_of_example(rival.domain, row, offer.headline))
     return " ".join(keys)
@@ -47,8 +47,8 @@ def of_ad(report: CompetitorReport, stored: StoredAd) -> str:
     ad_key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
     headline = sanitise_text(stored.content.words.headline)
     keys = []
-    for rival in report.changes:
-        for row in rival.listed:
+    for rival in report.ticked_changes:
+        for row in rival.main_rows:
             if row.ad_key == ad_key:
                 keys.append(_of_example(rival.domain, row, headline))
     return " ".join(keys)
@@ -69,12 +69,12 @@ def of_rivals_except(report: CompetitorReport, shown: Collection[DomainName]) ->
     return " ".join(rival.name for rival in rivals if rival not in shown)
 
 
-def _of_example(domain: DomainName, row: RivalChange, words: str) -> str:
+def _of_example(domain: DomainName, row: ReportRow, words: str) -> str:
     """Return what an ad or offer depends on: the row's phrases in it, or else the opening claim.
 
     An offer's ending is no dependency, since withdrawing the ending leaves the example true.
     """
-    if not row.under and (quoted := quoted_dependencies(row, words)):
+    if not row.nested_rows and (quoted := quoted_dependencies(row, words)):
         return " ".join(quoted)
     if not row.is_ended_offer and (opening := opening_dependencies(domain, row)):
         return " ".join(opening)

@@ -26,7 +26,7 @@ def _content_hashes(report: CompetitorReport) -> dict[str, str]:
     options, edits = report.options, report.options.edits
     scope = options.client, options.period, options.rivals
     choices = [
-        *map(sorted, (options.unticked, options.ticked or (), options.findings, edits.pins)),
+        *map(sorted, (options.unticked, options.confirmed or (), options.findings, edits.pins)),
         sorted(edits.names.items()),
         sorted(edits.wordings),
         sorted(ad.id for ad in options.saved),
@@ -49,16 +49,16 @@ def _underlying_data(report: CompetitorReport) -> object:
         for domain, facts in report.facts.items()
     ]
     event_ids: set[int] = set()
-    for rival in report.choices:
-        for parent in (*rival.listed, *rival.further):
-            for row in (parent, *parent.under):
+    for rival in report.all_changes:
+        for parent in rival.rows:
+            for row in (parent, *parent.nested_rows):
                 event_ids.update(row.event_ids)
     return [*figures, *report.early_counts.items()], sorted(event_ids)
 
 
 def _selected_content(report: CompetitorReport) -> object:
     """Return the rows, chart markers, ads, offers and brand uses that the author has included."""
-    rows = (row for rival in report.changes for row in (*rival.listed, *rival.further))
+    rows = (row for rival in report.ticked_changes for row in rival.rows)
     ads = [ad for facts in report.facts.values() for ad in (*facts.ads, *facts.unread_ads)]
     ads += [example.ad for example in report.examples]
     return (

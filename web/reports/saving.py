@@ -203,9 +203,9 @@ def drafts_context(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
             other_drafts.append((entry.draft.period, first_text))
 
     # If there is no room for a draft of this period, saving one will delete another.
-    draft_to_go = None
+    evicted_draft = None
     if len(drafts) >= MAX_DRAFTS and all(entry.draft.period != period for entry in drafts):
-        draft_to_go = draft_to_evict(drafts)
+        evicted_draft = draft_to_evict(drafts)
 
     replaced_texts = []
     if saved:
@@ -216,13 +216,13 @@ def drafts_context(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
             hidden_fields.append((field, value))
     baseline = sorted(_parse_fields(form, _WAS_PREFIX).items())
     return {
-        "as_shown": hidden_fields,
+        "baseline_fields": hidden_fields,
         # Goes into a field's name, so that Chromium does not restore outdated text after Back.
         "revision": sha256(repr(baseline).encode()).hexdigest()[:12],
         "replaced_texts": replaced_texts,
         "other_drafts": other_drafts,
         "has_draft": bool(shown_texts),
-        "draft_to_go": draft_to_go,
+        "evicted_draft": evicted_draft,
         "max_drafts": MAX_DRAFTS,
     }
 

@@ -15,7 +15,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, isolate_bidi, plural
 from ppcfetch.formatting import day as format_day
 from ppcfetch.news.sentences.clause import Clause
-from ppcfetch.reports.changes import RivalChange
+from ppcfetch.reports.changes import ReportRow
 from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.mention_rows import is_mention
 from web.rendering.facts import ShownFacts, describe_top_rival
@@ -29,7 +29,7 @@ from web.reports.dependencies import of_brand_use
 _MAX_SUMMARY_RIVALS = 3
 """The summary describes the biggest change of this many rivals."""
 
-type _RivalRow = tuple[DomainName, RivalChange]
+type _RivalRow = tuple[DomainName, ReportRow]
 
 
 def key_of_figures(report: CompetitorReport) -> str:
@@ -64,8 +64,8 @@ def _top_rows(report: CompetitorReport) -> list[_RivalRow]:
     The row that the author chose as the report's lead comes first.
     """
     edits, first_day = report.options.edits, report.options.period.first
-    rows = [(rival.domain, row) for rival in report.changes for row in rival.listed]
-    rows.sort(key=lambda pair: (not edits.is_lead(pair[1]), pair[1].place))
+    rows = [(rival.domain, row) for rival in report.ticked_changes for row in rival.main_rows]
+    rows.sort(key=lambda pair: (not edits.is_lead(pair[1]), pair[1].rank))
     top_rows: dict[tuple[DomainName, bool], _RivalRow] = {}
     for domain, row in rows:
         has_summary_sentence = row.sentence and not row.cannot_lead
@@ -107,8 +107,8 @@ def _describe_top_rival(
     if not report.options.with_volume_changes:
         return None
     passed_over = {report.options.client}
-    for rival in report.choices:
-        if any(row.key in report.left_out for row in rival.listed):
+    for rival in report.all_changes:
+        if any(row.key in report.left_out for row in rival.main_rows):
             passed_over.add(rival.domain)
     candidates = {domain: shown for domain, shown in facts.items() if domain not in passed_over}
     top_rival = describe_top_rival(candidates, report.names)
@@ -147,8 +147,8 @@ def describe_rivals_without_rows(
     report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
 ) -> Mapping[DomainName, Clause]:
     """Return a sentence for each rival that has no row. It reveals nothing that was unticked."""
-    with_rows = {rival.domain for rival in report.changes if rival.listed}
-    changed = {rival.domain for rival in report.choices}
+    with_rows = {rival.domain for rival in report.ticked_changes if rival.main_rows}
+    changed = {rival.domain for rival in report.all_changes}
     sentences = {}
     for domain in facts.keys() - with_rows - {report.options.client}:
         shown, name = facts[domain], isolate_bidi(report.names[domain.name])

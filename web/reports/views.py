@@ -284,9 +284,9 @@ def _render_form(page: _FormPage) -> tuple[str, int]:
         "early_end": early_end,
         # The author's input.
         "form": form,
-        "ticks": page.ticks,
-        "typed": edits,
-        "unshown": unshown_fields(form, report, box_keys),
+        "checkboxes": page.ticks,
+        "edits": edits,
+        "unshown_fields": unshown_fields(form, report, box_keys),
         "search": search,
         "logo": page.logo,
         "logo_advice": g.get("logo_advice"),

@@ -24,7 +24,7 @@ def read_offers(shop, first, last):
     period = ReportPeriod(shop.at(first).date(), shop.at(last).date())
     with shop.engine.connect() as connection:
         selection = OfferSelection(connection, [DomainName(SHOES)], period, None)
-        return read_all_offers(selection, selection.current([DomainName(SHOES)], None))
+        return read_all_offers(selection, selection.most_advertised([DomainName(SHOES)], None))
 
 
 def offers(shop, first=-29, last=0):
@@ -139,7 +139,7 @@ def test_steady_runs_are_counted_and_ranked_as_if_they_were_worked_out(shop):
             for last in range(-80, 1, 8):
                 period = ReportPeriod(shop.at(last - 9).date(), shop.at(last).date())
                 selection = OfferSelection(connection, domains, period, None)
-                first, every = (selection.current(domains, most) for most in (2, None))
+                first, every = (selection.most_advertised(domains, most) for most in (2, None))
                 ranks = {(one.topic, one.rank, one.offers_with_benefit) for one in every}
                 assert {(one.topic, one.rank, one.offers_with_benefit) for one in first} <= ranks
                 yield first, every, selection.most_newsworthy(8, domains)

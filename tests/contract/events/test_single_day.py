@@ -44,7 +44,7 @@ def counted(shop):
         return (
             OfferSelection(connection, domains, period, None)
             .most_newsworthy(9, domains)[0]
-            .of_rivals
+            .rival_change_counts
         )
 
 

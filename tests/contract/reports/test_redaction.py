@@ -70,7 +70,7 @@ def hidden(connection):
     ],
 )
 def test_which_domains_are_hidden(connection, rivals, link_created_at, expected):
-    options = replace(OPTIONS, rivals=rivals, listed_by=link_created_at)
+    options = replace(OPTIONS, rivals=rivals, sent_at=link_created_at)
 
     assert set(map(DomainName, HiddenDomains(connection, options).domains)) == expected
 
@@ -106,7 +106,7 @@ def test_a_use_of_the_brand(hidden, *, target, name, quote, stays):
 
 
 def test_a_sent_link_keeps_a_use_that_only_mentions_a_removed_rival(connection):
-    hidden = HiddenDomains(connection, replace(OPTIONS, rivals=[ELM, FIR], listed_by=NOON))
+    hidden = HiddenDomains(connection, replace(OPTIONS, rivals=[ELM, FIR], sent_at=NOON))
     use = BrandUse("Coupons", "Coupons", is_other=True, quote="Oak tables, made on Fir Hill")
     use_by_rival = BrandUse(FIR.name, FIR.name, is_other=True, quote="")
 

@@ -68,7 +68,7 @@ def reported(rival, **choices):
     asked = [DomainName(SHOES)], ReportPeriod(rival.day(-29), rival.day(0)), ADA.id
     with rival.engine.connect() as connection:
         found = read_changes(connection, *asked, in_detail=asked[0], **choices)
-    return [row for own in found for row in (*own.listed, *own.further)]
+    return [row for own in found for row in own.rows]
 
 
 def test_a_cut_in_many_towns_is_one_row_but_single_for_programs(site, ada, rival):
@@ -180,7 +180,7 @@ def test_offers_stand_under_their_launch_unless_they_are_unticked(site, ada, riv
     play(rival, ("40% Off Sandals", -5, 0, 6), *small, among=10)
 
     [row] = reported(rival)
-    [without] = reported(rival, unticked={row.under[0].key})
+    [without] = reported(rival, unticked={row.nested_rows[0].key})
 
     assert row.sentence.endswith("28 ads instead of 10; the new ads include “40% Off Sandals”.")
     assert row.line.folded_label == "13 new wordings"
@@ -191,7 +191,7 @@ def test_offers_stand_under_their_launch_unless_they_are_unticked(site, ada, riv
 
 def test_edits_follow_an_offer_under_its_launch(site, ada, rival):
     play(rival, ("40% Off Sandals", -5, 0, 12), ("Boots From £70", -5, 0, 6), among=10)
-    sandals, boots = (one.key for one in reported(rival)[0].under)
+    sandals, boots = (one.key for one in reported(rival)[0].nested_rows)
 
     link = link_of(ada, without={sandals}, lead=boots, **{f"words:{boots}": "Cheap boots."})
 
@@ -248,7 +248,7 @@ def test_a_launch_of_videos_takes_no_offer_of_a_text_ad(rival):
     rival.says("Good Shoes", *videos)
     rival.sweep()
 
-    assert [bool(one.under) for one in reported(rival)] == [False, False]
+    assert [bool(one.nested_rows) for one in reported(rival)] == [False, False]
 
 
 def test_an_ending_waits_for_its_stop_and_stands_under_it(site, ada, rival):
