@@ -62,12 +62,11 @@ def list_ads(arguments: AdChoice) -> Answer:
     selection = PageSelection(query)
     wordings = most_frequent_wordings(page.matches.outlines)
     listed = load_ad_groups(page, wordings[arguments.start :][:MAX_ITEMS])
-    heading = f"{query.domain.name}: {gallery_heading(page, selection)}"
-    if query.period:
-        heading += f", {query.period}"
+    heading = gallery_heading(page, selection)
     return Answer(
         lines=[
-            f"{heading}.",
+            f"{query.domain.name}: {heading}.",
+            *_describe_filters(query),
             describe_checks(page),
             page.extent.note,
             describe_known_until(page.extent.known_until),
@@ -80,6 +79,21 @@ def list_ads(arguments: AdChoice) -> Answer:
         item_count=len(wordings),
         url=request.host_url.removesuffix("/") + selection.link(whole=PageSection.WORDINGS),
     )
+
+
+def _describe_filters(query: DomainQuery) -> list[str]:
+    """Say which ads were counted, so that their number is not taken for that of all ads."""
+    lines = []
+    if query.format:
+        lines.append(f"Only {query.format} ads are counted.")
+    if query.advertiser_id:
+        lines.append(f"Only the ads of the advertiser {query.advertiser_id} are counted.")
+    if query.period:
+        lines.append(
+            f"Only this period is counted: {query.period}. Ads that the archive no longer listed at"
+            " the first check are unknown."
+        )
+    return lines
 
 
 def _build_query(arguments: AdChoice) -> DomainQuery:

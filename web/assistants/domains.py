@@ -26,6 +26,7 @@ from web.assistants.sentences import (
     describe_checks,
     describe_known_until,
     describe_late_start,
+    describe_news,
     describe_offers,
     domain_url,
     never_checked,
@@ -123,10 +124,7 @@ def _describe_news(page: DomainPage, period: ReportPeriod) -> list[str]:
     elif page.extent.known_until:
         lines.append("Latest news: no entries for the 30 days before its last check.")
     for card in cards:
-        days = day(card.last_day)
-        if card.first_day != card.last_day:
-            days = f"{day(card.first_day)} to {days}"
-        lines.append(f"- {days}: {quote(str(card.line))}")
+        lines.append(f"- {describe_news(card.first_day, card.last_day, str(card.line))}")
     if omitted_count:
         lines.append(f"- Left out: {number(omitted_count)} more. See its History on the site.")
 

@@ -108,7 +108,11 @@ def get_list(arguments: ListChoice) -> Answer:
     items = []
     for row, record in listed:
         lines = _describe_row(row, record, period)
-        lines.append(describe_late_start(first_check_days.get(row.domain.name), period.first))
+        if late_start := describe_late_start(first_check_days.get(row.domain.name), period.first):
+            lines.append(
+                f"{late_start} For the changes that its ads’ dates show, call get_news with this"
+                f" list_id and since={period.first}."
+            )
         lines.append(warnings.get(row.domain.name, ""))
         indented_lines = "".join(f"\n  {line}" for line in lines if line)
         items.append(f"- {row.domain.name} ({row.role}){indented_lines}")

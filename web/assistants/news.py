@@ -10,6 +10,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.formatting import day, number, plural
 from ppcfetch.inbox.watched import NewsPage, WatchedDomainNews
+from ppcfetch.news.queries.history import first_day_of
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.watches.domain_status import describe_failing
 from ppcfetch.watches.known_days import read_known_days
@@ -21,13 +22,14 @@ from web.assistants.sentences import (
     MAX_NAME_LENGTH,
     describe_known_until,
     describe_late_start,
+    describe_news,
     warnings_by_domain,
 )
 from web.http.visitor import services
 from web.inbox.summary import count_more, history_address
 
 _MAX_EVENTS = 5
-"""Among other domains, one domain has this many events, so that it leaves room for the others."""
+"""In the news of all domains, each has at most this many events, to leave room for the others."""
 
 
 class NewsChoice(Question):
@@ -77,7 +79,7 @@ def get_news(arguments: NewsChoice) -> Answer:
 
     items = []
     for entry in notable[arguments.start :][:MAX_ITEMS]:
-        entry_lines = _describe_events(entry)
+        entry_lines = _describe_events(entry) or ["No news is known."]
         if len(entry_lines) > _MAX_EVENTS:
             entry_lines[_MAX_EVENTS:] = ["Left out: smaller news. Call again with this domain."]
         entry_lines += _describe_limits(entry, news, warnings)
@@ -127,7 +129,11 @@ def _name_target(entry: WatchedDomainNews) -> str:
 
 
 def _describe_events(entry: WatchedDomainNews) -> list[str]:
-    return [f"{day(event.day)}: {quote(str(describe(event)))}" for event in entry.events]
+    # Routine new ads of many days are merged into one event.
+    return [
+        describe_news(first_day_of(event), event.day, str(describe(event)))
+        for event in entry.events
+    ]
 
 
 def _describe_limits(

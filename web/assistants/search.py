@@ -110,7 +110,7 @@ def _describe_ads(ads: Sequence[StoredAd]) -> list[str]:
         for group in group_into_cards(domain_ads):
             ad = group.representative.ad
             payer = quote(ad.advertiser_name or ad.advertiser_id, MAX_NAME_LENGTH)
-            items.append(f"- {domain}, paid by {payer}: {describe_wording(group)}")
+            items.append(f"- {domain}, {ad.format} ads of {payer}: {describe_wording(group)}")
         first_items.append(items[0])
         further_items += items[1:]
     return [*first_items, *further_items]

@@ -45,6 +45,14 @@ def describe_offers(main_offers: str | None) -> str:
     return f"Main offers: {quote(main_offers, _MAX_OFFERS_LENGTH)}"
 
 
+def describe_news(first_day: date, last_day: date, sentence: str) -> str:
+    """Put an event's days before its sentence, which may quote an ad or name an advertiser."""
+    days = day(last_day)
+    if first_day != last_day:
+        days = f"{day(first_day)} to {days}"
+    return f"{days}: {quote(sentence)}"
+
+
 def describe_known_until(known_until: date | None) -> str:
     """Say how far a domain's news reaches, so that silence is not taken for "nothing happened"."""
     if known_until is None:

@@ -36,13 +36,14 @@ from ppcfetch.reports.logos import LOGO_RULE
 from web.http.flash import FlashMessage, set_flash
 from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired, NotOverHttps, OtherAccount
 from web.http.pasted_links import url_without_stray_ending
-from web.http.problems import InvalidApiRequest, problem_response
+from web.http.problems import InvalidApiRequest, json_rpc_error_response, problem_response
 from web.http.responses import request_id
 from web.http.return_path import return_url
 from web.http.unsent import is_long_form, show_unsent
 from web.http.visitor import (
     RefusedToGuest,
     current_user,
+    is_from_assistant,
     is_identified_by_key,
     keep_private,
     sends_key,
@@ -146,14 +147,18 @@ def describe_for_assistant(error: Exception) -> str:
 
 
 def _api_error(status: int, error: Exception) -> BaseResponse:
-    """Log the error and return it as RFC 9457 problem details."""
+    """Log the error and return it as RFC 9457 problem details, or in an assistant's format."""
     _log(status, error)
+    message = _api_message(status, error)
     errors = reference = None
     if isinstance(error, InvalidApiRequest):
         errors = error.errors
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         reference = request_id()
-    response = problem_response(status, _api_message(status, error), errors, reference)
+    if is_from_assistant():
+        response = json_rpc_error_response(status, _with_request_id(status, message))
+    else:
+        response = problem_response(status, message, errors, reference)
     response.headers.extend(_headers_of(error))
     return response
 

@@ -2,12 +2,13 @@
 
 from http import HTTPStatus
 
-from flask import Response
+from flask import Response, jsonify
 from pydantic import BaseModel, Field, ValidationError
 
 from ppcfetch.errors import PpcFetchError
 
 PROBLEM_MIME_TYPE = "application/problem+json"
+_JSON_RPC_SERVER_ERROR = -32000
 MAX_ERRORS = 100
 """A response lists at most this many invalid values, and counts the others."""
 MAX_NAME_LENGTH = 100
@@ -54,6 +55,14 @@ class InvalidApiRequest(PpcFetchError):
                 for error in invalid.errors(include_url=False, include_input=False)
             )
         )
+
+
+def json_rpc_error_response(status: int, message: str) -> Response:
+    """Return an error for an assistant. MCP clients show a message only if it is in this format."""
+    error = {"code": _JSON_RPC_SERVER_ERROR, "message": message}
+    response = jsonify(jsonrpc="2.0", id=None, error=error)
+    response.status_code = status
+    return response
 
 
 def problem_response(

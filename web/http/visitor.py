@@ -113,7 +113,12 @@ def session_token() -> str:
 
 def is_api() -> bool:
     """Return whether the request is for the JSON API or the server for assistants."""
-    return request.path == MCP_PATH or request.path.startswith((API_PREFIX, f"{MCP_PATH}/"))
+    return request.path.startswith(API_PREFIX) or is_from_assistant()
+
+
+def is_from_assistant() -> bool:
+    """Return whether the request is for the MCP server."""
+    return request.path == MCP_PATH or request.path.startswith(f"{MCP_PATH}/")
 
 
 def sends_key() -> bool:

@@ -92,6 +92,7 @@ def test_only_a_valid_key_opens_the_server_and_only_a_reading_one_in_the_address
         response = site.signed_in().post(path, json=LIST_TOOLS, headers=ACCEPT | headers)
         assert response.headers["Cache-Control"] == "no-store"
         assert reading not in response.text
+        assert response.status_code == 200 or "key" in response.json["error"]["message"]
         return response.status_code
 
     assert status("/mcp") == 401
@@ -231,6 +232,17 @@ def test_a_long_answer_says_what_it_left_out_and_nothing_is_lost(site, assistant
         assert len(answers) > 5
         assert sorted(map(int, re.findall(r"«Tent (\d+)", "".join(answers)))) == list(range(60))
     assert "only 60 items" in assistant.ask("list_ads", domain=DOMAIN.name, start=60)
+
+
+def test_a_count_of_some_ads_names_its_filters(site, assistant):
+    store_wordings(site, ["Tents"])
+    filters = {"format": "video", "advertiser": "AR1", "to": "2020-02-01"}
+
+    answer = assistant.ask("list_ads", domain=DOMAIN.name, **filters)
+
+    assert "Only video ads are counted." in answer
+    assert "Only the ads of the advertiser AR1 are counted." in answer
+    assert "until 1 Feb 2020. Ads that the archive no longer listed" in answer
 
 
 def test_a_search_says_if_it_lists_only_a_part_of_its_matches(site, assistant):
