@@ -4,9 +4,6 @@ Google removes ads without notice, so we have to infer it. A check reads the ads
 recently shown one back to a certain time, which is the check's *depth*. Suppose that an ad was last
 shown on 5 May, and that a later check read back to 1 May without finding it. Then the ad has been
 removed. Otherwise we assume that it is still *listed*.
-
-If the removed ad was its advertiser's latest, the advertiser has *vanished* with all its ads. In
-that way even a short check notices the removal of old ads.
 """
 
 from dataclasses import dataclass
@@ -28,11 +25,17 @@ class CheckDepths:
     read_back_to: list[datetime | None]
     """The earliest time that the check, or any later check, has reached."""
 
-    def after_sql(self, check_id: Template) -> Template:
-        """Return SQL for how far back the checks after `check_id` have read, or NULL if none."""
-        # `width_bucket` counts the IDs up to `check_id`, by binary search. Arrays start at 1.
-        next_position = t"width_bucket({check_id}, CAST({self.check_ids} AS bigint[])) + 1"
-        return t"(CAST({self.read_back_to} AS timestamptz[]))[{next_position}]"
+    def proves_removal_sql(self, last_found_in: Template) -> Template:
+        """Return SQL for whether a check after `last_found_in` read back past a row's `last_shown`.
+
+        The result is NULL if there is no later check. The row may be an ad or an advertiser. An
+        advertiser whose latest ad was removed has *vanished* with all its ads, so even a short
+        check notices the removal of old ads.
+        """
+        # `width_bucket` counts the IDs up to the given one, by binary search. Arrays start at 1.
+        earlier_checks = t"width_bucket({last_found_in}, CAST({self.check_ids} AS bigint[]))"
+        later_depth = t"(CAST({self.read_back_to} AS timestamptz[]))[{earlier_checks} + 1]"
+        return t"last_shown >= {later_depth}"
 
 
 def read_check_depths(connection: Connection, domain: str, year_start: datetime) -> CheckDepths:
@@ -48,12 +51,13 @@ def read_check_depths(connection: Connection, domain: str, year_start: datetime)
                 AND NOT shrunk AND NOT is_doubted  -- It did not find suspiciously few ads.
                 AND NOT has_recent_gap  -- It missed no running ads.
         ), depths AS (
-            -- A short check reads back to `until`.
+            -- A short check ('refresh') reads only recent ads, back to `until`.
             SELECT id, until AS read_back_to
             FROM trusted_checks
             WHERE kind = 'refresh' AND until IS NOT NULL
 
             UNION ALL
+            -- The latest full check, whose ID is `domains.walked_in`.
             {_latest_full_check_sql(domain)}
 
             UNION ALL
@@ -70,6 +74,7 @@ def read_check_depths(connection: Connection, domain: str, year_start: datetime)
             FROM events
             WHERE domain = {domain} AND kind = 'taken_down' AND advertiser_id IS NULL
         )
+        -- For each check, the earliest time that it or any later check has reached.
         SELECT id, min(read_back_to) OVER (ORDER BY id DESC) AS read_back_to
         FROM depths
         WHERE id IS NOT NULL
@@ -87,7 +92,8 @@ def _latest_full_check_sql(domain: str) -> Template:
     That check may have ended early without any sign. So it is trusted only for the ads that were
     running at the previous check, and back to the oldest ad that it found.
     """
-    # An ad counts as running for three days after its last showing.
+    # An ad counts as running for three days after its last showing. `trusted_checks` is defined
+    # in the query of `read_check_depths`, of which this is a part.
     running_at_previous_check = t"""
         SELECT previous_newest_showing - interval '72 hours'
         FROM trusted_checks

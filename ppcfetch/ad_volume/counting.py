@@ -25,7 +25,7 @@ from ppcfetch.infrastructure.database.sql import run_sql
 
 _BATCH_SIZE = 200_000
 """Roughly how many ads one statement counts. Ads last shown on the same day are never split."""
-_NON_CUMULATIVE_SERIES = frozenset({"starts", "began", "ended", "resumed", "removed"})
+_NON_CUMULATIVE_SERIES = frozenset({"listed_starts", "all_starts", "ended", "resumed", "removed"})
 """The series that say what happened on a day, and so need no running total."""
 
 type _Deltas = dict[str, list[int]]
@@ -42,7 +42,8 @@ def count_by_day(
 ) -> ActivityCounts:
     """Return a domain's daily series for the year up to `checked_on`.
 
-    `days_since_count` is the age of the last count that looked for volume changes, or 0.
+    `days_since_count` says how many days ago we last looked for volume changes, or is 0 if never.
+    The longer ago that was, the older the removals that `Series.stored_level` treats as recent.
     """
     first_day = checked_on - timedelta(days=TODAY_INDEX)
     depths = read_check_depths(connection, domain, start_of(first_day))
@@ -76,6 +77,7 @@ def _read_batches(
     select_first_days = t"""
         SELECT min(day)
         FROM (
+            -- The number of ads last shown up to a day, divided by the size, numbers its batch.
             SELECT day, div(sum(sum(ended)) OVER (ORDER BY day), {batch_size}) AS batch
             FROM ad_days
             WHERE domain = {domain}
@@ -121,12 +123,13 @@ def _count_running(
         FROM domain_advertisers
         WHERE domain = {domain}
             AND last_shown >= {since}
-            -- A later check has read back past the advertiser's latest ad without finding it.
-            AND last_shown >= {depths.after_sql(t"seen_in")}
+            -- Google has removed the advertiser: a later check lacked its latest ad.
+            AND {depths.proves_removal_sql(t"seen_in")}
     """
     vanished = tuple(run_sql(connection, select_vanished_advertisers).scalars())
 
-    # Keep only the last check for each depth. All depths before `since` are equivalent here.
+    # A check's depth is the time back to which it has read the ads. Keep only the last check for
+    # each depth. Only ads shown after `since` matter here, so all earlier depths are equivalent.
     check_by_depth = {}
     for check_id, depth in zip(depths.check_ids, depths.read_back_to, strict=True):
         if depth:
@@ -134,7 +137,7 @@ def _count_running(
 
     listing = ListedAdsFilter(
         checks=tuple(check_by_depth.values()),
-        reaches=tuple(check_by_depth),
+        reaches=tuple(check_by_depth.keys()),
         vanished=vanished,
         began_before=start_of(checked_on + timedelta(days=1)),
     )

@@ -22,24 +22,24 @@ _ZEROS = (0,) * (TODAY_INDEX + 1)
 class Series(NamedTuple):
     """The daily figures for one ad format, or for all formats together."""
 
-    starts: Sequence[int]
+    listed_starts: Sequence[int]
     """Listed ads that were first shown on the day."""
-    regular: Sequence[int]
+    regular_level: Sequence[int]
     """The level of the listed ads that are not rare."""
-    listed: Sequence[int]
+    listed_level: Sequence[int]
     """The level of all listed ads."""
-    stored: Sequence[int]
+    stored_level: Sequence[int]
     """The level of all stored ads. Those that have only just left the archive still count."""
-    drawn: Sequence[int]
-    """`regular`, with the running ads that skip days counted up to the check."""
-    running: Sequence[int] = _ZEROS
+    regular_and_running_level: Sequence[int]
+    """`regular_level`, with the running ads that skip days counted up to the check."""
+    running_count: Sequence[int] = _ZEROS
     """The count. It includes a removed ad only before the day of the check that missed the ad."""
-    unlisted: Sequence[int] = _ZEROS
+    removed_level: Sequence[int] = _ZEROS
     """The level of the ads that have left the archive, without rare ones."""
-    unseen: Sequence[int] = _ZEROS
+    maybe_running: Sequence[int] = _ZEROS
     """Removed ads that no longer count, but may have run on until a check missed them."""
-    began: Sequence[int] = _ZEROS
-    """`starts`, with the ads that have since left the archive."""
+    all_starts: Sequence[int] = _ZEROS
+    """`listed_starts`, with the ads that have since left the archive."""
     ended: Sequence[int] = _ZEROS
     """Counted ads that were last shown on the day, permanently or before an observed pause."""
     resumed: Sequence[int] = _ZEROS
@@ -48,9 +48,9 @@ class Series(NamedTuple):
     """Running ads that the day's check no longer found."""
 
     @property
-    def whole(self) -> Sequence[int]:
-        """`regular`, with the ads that have since left the archive."""
-        return list(map(add, self.regular, self.unlisted))
+    def regular_and_removed_level(self) -> Sequence[int]:
+        """`regular_level`, with the ads that have since left the archive."""
+        return list(map(add, self.regular_level, self.removed_level))
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,6 +30,9 @@ from ppcfetch.ad_volume.thresholds import DAILY_SHARE, LAG_DAYS, MONTH, RARE_SHA
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import archive_day_sql, start_of
 
+_TOO_EARLY_INDEX = -LAG_DAYS - 1
+"""The index of all days that are too early to affect the count of day 0."""
+
 
 class AdBatch(NamedTuple):
     """The ads that were last shown in a range of time. The latest batch ends at "infinity"."""
@@ -49,47 +52,49 @@ def daily_deltas_sql(
     just_left_from = TODAY_INDEX - days_since_count - MONTH
     return t"""
         WITH vanished_advertisers AS MATERIALIZED (
+            -- The advertisers that Google has removed, with all their ads.
             SELECT advertiser_id
             FROM domain_advertisers
-            WHERE domain = {domain} AND last_shown >= {depths.after_sql(t"seen_in")}
+            WHERE domain = {domain} AND {depths.proves_removal_sql(t"seen_in")}
         ),
         ad_groups AS ({_ad_groups_sql(domain, first_day, depths, batch)}),
         removal_days AS MATERIALIZED ({_removal_days_sql(domain, first_day)}),
         counted_groups AS ({_counted_groups_sql()}),
         milestones AS ({_milestones_sql()})
         SELECT format, greatest(day, 0) AS day,
-            -- The level of the listed ads.
-            sum(delta) FILTER (WHERE changes_level AND is_listed) AS listed,
-            -- The same without rare ads.
-            sum(delta) FILTER (WHERE changes_level AND is_listed AND NOT is_rare) AS regular,
-            -- The level of the removed ads, without rare ads.
-            sum(delta) FILTER (WHERE changes_level AND NOT is_listed AND NOT is_rare) AS unlisted,
-            -- The level of all ads. Those that have only just left the archive never end.
+            sum(delta) FILTER (WHERE changes_level AND is_listed) AS listed_level,
+            sum(delta) FILTER (WHERE changes_level AND is_listed AND NOT is_rare) AS regular_level,
+            sum(delta) FILTER (
+                WHERE changes_level AND NOT is_listed AND NOT is_rare
+            ) AS removed_level,
+            -- All ads. One that has only just left the archive may still run, so it never ends.
             sum(delta) FILTER (
                 WHERE changes_level
                     AND (is_listed OR milestone <> 'end' OR last_index < {just_left_from})
-            ) AS stored,
-            -- Like `regular`, but running ads that skip days are included, and never end.
+            ) AS stored_level,
+            -- Like `regular_level`, but running ads that skip days are included, and never end.
             sum(delta) FILTER (
                 WHERE changes_level AND is_listed AND CASE
                     WHEN skips_days AND is_running THEN milestone <> 'end'
                     ELSE NOT is_rare
                 END
-            ) AS drawn,
+            ) AS regular_and_running_level,
 
             -- The count that users see.
             sum(delta) FILTER (
                 WHERE is_counted
                     AND milestone IN ('start', 'expiry', 'expiry in pause', 'resumption')
-            ) AS running,
+            ) AS running_count,
             -- Removed ads that may have run on. An expiry adds to them, so the sign is reversed.
             -sum(delta) FILTER (
                 WHERE ran_until_removed AND milestone IN ('expiry', 'removal')
-            ) AS unseen,
+            ) AS maybe_running,
 
             -- The rest say what happened on the day itself, so days before the year are left out.
-            sum(delta) FILTER (WHERE milestone = 'start' AND day >= 0) AS began,
-            sum(delta) FILTER (WHERE is_listed AND milestone = 'start' AND day >= 0) AS starts,
+            sum(delta) FILTER (WHERE milestone = 'start' AND day >= 0) AS all_starts,
+            sum(delta) FILTER (
+                WHERE is_listed AND milestone = 'start' AND day >= 0
+            ) AS listed_starts,
             sum(delta) FILTER (
                 WHERE is_counted AND day >= 0 AND (
                     (milestone = 'last showing' AND NOT ran_until_removed)
@@ -112,22 +117,24 @@ def daily_deltas_sql(
 def _ad_groups_sql(domain: str, first_day: date, depths: CheckDepths, batch: AdBatch) -> Template:
     """Step 1. One row for each group of ads with the same format, days and flags."""
     tomorrow = start_of(first_day + timedelta(days=TODAY_INDEX + 1))
-    # `width_bucket` counts the days that have begun by a given time, by binary search. The array
-    # starts `LAG_DAYS` before day 0. All earlier days are too early to matter, and share one index.
-    day_starts = t"CAST({_day_starts_array(first_day)} AS timestamptz[])"
+    first_index = _day_index_sql(t"first_shown", first_day)
+    last_index = _day_index_sql(t"last_shown", first_day)
     return t"""
         SELECT format, pauses, last_fetch_id, count(*) AS ads,
-            coalesce(width_bucket(first_shown, {day_starts}), 0) - 1 - {LAG_DAYS} AS first_index,
-            width_bucket(last_shown, {day_starts}) - 1 - {LAG_DAYS} AS last_index,
+            -- An ad without a first showing is taken to have started before the year.
+            coalesce({first_index}, {_TOO_EARLY_INDEX:literal}) AS first_index,
+            {last_index} AS last_index,
+            -- `days_shown` may be unknown. Such an ad is taken to run daily.
             (days_shown < {RARE_SHARE} * unpaused_days) IS true AS is_rare,
             (days_shown < {DAILY_SHARE} * unpaused_days) IS true AS skips_days,
             (
                 advertiser_id NOT IN (SELECT advertiser_id FROM vanished_advertisers)
-                -- Without a later check the depth is NULL, and the ad is still listed.
-                AND (last_shown >= {depths.after_sql(t"last_fetch_id")}) IS NOT true
+                -- This is NULL if no check has run since the last one that found the ad.
+                AND ({depths.proves_removal_sql(t"last_fetch_id")}) IS NOT true
             ) AS is_listed
         FROM ads
         LEFT JOIN LATERAL (
+            -- The ad's pauses, as ranges of day indexes.
             SELECT
                 array_agg(int4range(first_day - {first_day}, last_day - {first_day} + 1)) AS pauses,
                 sum(last_day - first_day + 1) AS paused_days
@@ -154,10 +161,10 @@ def _ad_groups_sql(domain: str, first_day: date, depths: CheckDepths, batch: AdB
 def _removal_days_sql(domain: str, first_day: date) -> Template:
     """Step 2. One row for each check that was the last to find some removed ads.
 
-    `seen` is the day of that check, and `missed` the day of the next check, which lacked the ads.
+    `last_found_on` is the day of that check. The next check, on `missed_on`, lacked the ads.
     """
     # Retention deletes old rows of `fetches`, and keeps only their times in `fetch_times`.
-    seen_at = t"coalesce(last_check.as_of, last_check.finished_at, fetch_times.finished_at)"
+    last_found_at = t"coalesce(last_check.as_of, last_check.finished_at, fetch_times.finished_at)"
     next_check_day = t"""
         SELECT {archive_day_sql(t"coalesce(as_of, finished_at)")} - {first_day}
         FROM fetches
@@ -166,14 +173,15 @@ def _removal_days_sql(domain: str, first_day: date) -> Template:
         LIMIT 1
     """
     return t"""
-        SELECT last_fetch_id, seen,
+        SELECT last_fetch_id, last_found_on,
             -- If the next check is unknown, the ads are missed on the following day.
-            least(coalesce(missed, seen + 1), {TODAY_INDEX}) AS missed
-        FROM (SELECT DISTINCT last_fetch_id FROM ad_groups WHERE NOT is_listed) AS unlisted
+            least(coalesce(missed_on, last_found_on + 1), {TODAY_INDEX}) AS missed_on
+        FROM (SELECT DISTINCT last_fetch_id FROM ad_groups WHERE NOT is_listed) AS last_checks
         LEFT JOIN fetches AS last_check ON last_check.id = last_fetch_id
         LEFT JOIN fetch_times ON fetch_times.fetch_id = last_fetch_id,
         LATERAL (
-            SELECT {archive_day_sql(seen_at)} - {first_day} AS seen, ({next_check_day}) AS missed
+            SELECT {archive_day_sql(last_found_at)} - {first_day} AS last_found_on,
+                ({next_check_day}) AS missed_on
         ) AS check_days
     """
 
@@ -182,15 +190,17 @@ def _counted_groups_sql() -> Template:
     """Step 3. Each group again, with whether its ads are in the count, and until when."""
     is_running = t"last_index >= {TODAY_INDEX} - {LAG_DAYS}"
     return t"""
-        SELECT ad_groups.*, missed, ran_until_removed,
+        SELECT ad_groups.*, missed_on, ran_until_removed,
             {is_running} AS is_running,
             -- A rare ad counts only if it still runs, or did when it was removed.
             (NOT is_rare OR ran_until_removed OR (is_listed AND {is_running})) AS is_counted,
-            least(last_index + {LAG_DAYS} + 1, missed) AS expiry_index
+            least(last_index + {LAG_DAYS} + 1, missed_on) AS expiry_index
         FROM ad_groups
         LEFT JOIN removal_days
             ON NOT is_listed AND removal_days.last_fetch_id = ad_groups.last_fetch_id,
-        LATERAL (SELECT (last_index >= seen - {LAG_DAYS}) IS true AS ran_until_removed) AS removal
+        LATERAL (
+            SELECT (last_index >= last_found_on - {LAG_DAYS}) IS true AS ran_until_removed
+        ) AS removal
     """
 
 
@@ -207,7 +217,7 @@ def _milestones_sql() -> Template:
         ) AS point (milestone, day, delta)
 
         UNION ALL
-        SELECT counted_groups.*, 'removal', missed, ads
+        SELECT counted_groups.*, 'removal', missed_on, ads
         FROM counted_groups
         WHERE ran_until_removed
 
@@ -223,6 +233,13 @@ def _milestones_sql() -> Template:
         ) AS point (milestone, day, delta)
         WHERE pauses IS NOT NULL
     """
+
+
+def _day_index_sql(time: Template, first_day: date) -> Template:
+    """Return SQL for the index of the day that contains `time`."""
+    # `width_bucket` counts how many of the days in the array have begun, by binary search.
+    days_begun = t"width_bucket({time}, CAST({_day_starts_array(first_day)} AS timestamptz[]))"
+    return t"({days_begun} - 1 - {LAG_DAYS})"
 
 
 @lru_cache(maxsize=4)

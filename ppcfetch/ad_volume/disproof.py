@@ -30,11 +30,11 @@ def is_undone(total: Series, stored: DatedVolumeChange) -> bool:
     last_day = stored.day + stored.change.days - 1
     fortnight = fortnight_after(last_day)
     if stored.kind is Kind.ADS_STOPPED:
-        return any(total.listed[fortnight][:SHORTEST_STOP])
+        return any(total.listed_level[fortnight][:SHORTEST_STOP])
 
     if stored.day > TODAY_INDEX - CONFIRM_DAYS:
         return False
-    levels = total.whole
+    levels = total.regular_and_removed_level
     return median_low(levels[fortnight]) > UNDONE_SHARE * usual_level(levels, stored.day)
 
 
@@ -53,21 +53,25 @@ def is_false_rise(
     if kind is Kind.ADS_LAUNCHED:
         # Each test compares the listed ads before the launch with all ads of its week.
         week = slice(day, day + WEEK)
-        grew_without_rare_ads = has_grown(recent_level(total.regular, day), max(total.whole[week]))
-        grew_with_rare_ads = has_grown(recent_level(total.listed, day), max(total.stored[week]))
-        started_many = is_burst(sum(total.began[week]), total, day)
+        grew_without_rare_ads = has_grown(
+            recent_level(total.regular_level, day), max(total.regular_and_removed_level[week])
+        )
+        grew_with_rare_ads = has_grown(
+            recent_level(total.listed_level, day), max(total.stored_level[week])
+        )
+        started_many = is_burst(sum(total.all_starts[week]), total, day)
         return not (grew_without_rare_ads and grew_with_rare_ads and started_many)
 
     if kind is Kind.FORMAT_NEW:
         # It is false if each of its formats had been in use after all.
         formats = by_format.keys() & set(change.new_formats or change.started)
         for ad_format in formats:
-            if not any(days_before(by_format[ad_format].listed, day, change.absent_days)):
+            if not any(days_before(by_format[ad_format].listed_level, day, change.absent_days)):
                 return False
         return bool(formats)
 
     if kind is Kind.ADS_RESUMED:
         # It is false if ads were shown on most days of the supposed absence.
-        absence = days_before(total.listed, day, change.absent_days)
+        absence = days_before(total.listed_level, day, change.absent_days)
         return bool(absence) and median_low(absence) > 0
     return False

@@ -39,7 +39,7 @@ def has_grown(before: int, after: int) -> bool:
 
 def is_burst(ads: int, total: Series, day: int) -> bool:
     """Return whether so many ads starting in the week from `day` on are far more than usual."""
-    earlier = days_before(total.starts, day, limits.PACE_DAYS)
+    earlier = days_before(total.listed_starts, day, limits.PACE_DAYS)
     weekly_average = WEEK * sum(earlier) / len(earlier)
     return ads >= max(limits.MIN_LAUNCH_ADS, limits.LAUNCH_PACE * weekly_average)
 

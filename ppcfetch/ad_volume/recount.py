@@ -32,12 +32,15 @@ def recount(
         found = _dated_by_largest_drop(total, found)
     kind, day, change = found
     last = min(day + change.days - 1, TODAY_INDEX)
-    before, after = total.running[day], total.running[min(last + LAG_DAYS + 1, TODAY_INDEX)]
+    before, after = (
+        total.running_count[day],
+        total.running_count[min(last + LAG_DAYS + 1, TODAY_INDEX)],
+    )
     if kind is Kind.ADS_STOPPED:
         return found._replace(change=replace(change, before=before, after=0))
     if kind is Kind.ADS_CUT_BACK:
         return found._replace(change=replace(change, before=before, after=after))
-    began = {name: sum(series.began[day : last + 1]) for name, series in by_format.items()}
+    began = {name: sum(series.all_starts[day : last + 1]) for name, series in by_format.items()}
     started = {name: ads for name, ads in began.items() if ads}
     if kind is Kind.ADS_RESUMED:
         # A rarely shown ad counts only while it runs. If the sum is 0, keep the earlier figure.
@@ -51,7 +54,7 @@ def recount(
             started = {name: ads for name, ads in started.items() if name in new_formats}
         are_all_new = sorted(started) == new_formats
         change = replace(change, new_formats=() if are_all_new else tuple(new_formats))
-    before = total.running[day - 1]
+    before = total.running_count[day - 1]
     return found._replace(
         change=replace(change, before=before, after=after, started=started or change.started)
     )
@@ -59,7 +62,7 @@ def recount(
 
 def _dated_by_largest_drop(total: Series, cutback: DatedVolumeChange) -> DatedVolumeChange:
     """Redate a cutback to last from its largest daily drop to its last significant drop."""
-    levels = total.whole
+    levels = total.regular_and_removed_level
     last_day = min(cutback.day + cutback.change.days - 1, TODAY_INDEX)
     usual = usual_level(levels, last_day)
     days_above_half = (day for day in range(last_day + 1) if levels[day] > CUTBACK_SHARE * usual)

@@ -5,12 +5,12 @@ late, and now it has an ad of Oak that ran on 5 May. There are three possibiliti
 
 - The late ads have ended, at most a week after the day that confirmed the stop. The stop moves to
   their last day.
-- The late ads kept running. The stop is withdrawn, and a *return* tells Ada that Oak is advertising
-  again. The rules may also detect what happened instead, such as a cutback.
+- The late ads kept running. The stop is withdrawn, and a *resumption* tells Ada that Oak is
+  advertising again. The rules may also detect what happened instead, such as a cutback.
 - It is too early to say. The revision waits for a later check, ten days at most.
 
-A cutback is revised in the same way, but gets no return. A *fall* is a stop or a cutback. Days are
-indexes into the daily `Series`, in which `TODAY_INDEX` is the day of the check.
+A cutback is revised in the same way, but has no resumption. A *fall* is a stop or a cutback. Days
+are indexes into the daily `Series`, in which `TODAY_INDEX` is the day of the check.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -55,33 +55,35 @@ def revise_volume_changes(
             disproved_falls[event_id] = stored
 
     if any(_is_undecided(total, fall) for fall in disproved_falls.values()):
+        # Change nothing, and wait for a later check.
         return _Revision(valid=known, withdrawn=(), new=())
 
-    # Move or withdraw each disproved fall, together with the return that had ended it.
     withdrawn_ids = set[int]()
-    new_returns = []
+    new_resumptions = []
     for event_id, fall in disproved_falls.items():
-        return_ids = _ids_of_returns(fall, known)
+        resumption_ids = _ids_of_resumptions(fall, known)
         moved_fall = _redate_fall(total, fall)
-        if moved_fall:
-            revised[event_id] = moved_fall
-            for return_id in return_ids:
-                revised[return_id] = _with_absence_since(moved_fall, known[return_id])
-                if known[return_id].day <= moved_fall.day:
-                    withdrawn_ids.add(return_id)
-        else:
-            withdrawn_ids |= {event_id, *return_ids}
-            if new_return := find_return(by_format, fall):
-                new_returns.append(new_return)
+        if moved_fall is None:
+            # The late ads kept running, so the fall never happened, and nor did its end.
+            withdrawn_ids |= {event_id, *resumption_ids}
+            if resumption := find_return(by_format, fall):
+                new_resumptions.append(resumption)
+            continue
+
+        revised[event_id] = moved_fall
+        for resumption_id in resumption_ids:
+            revised[resumption_id] = _with_absence_since(moved_fall, known[resumption_id])
+            if known[resumption_id].day <= moved_fall.day:
+                withdrawn_ids.add(resumption_id)  # The stop has moved past it.
 
     valid = {}
     for event_id, change in revised.items():
         if event_id not in withdrawn_ids:
             valid[event_id] = recount(by_format, total, change)
 
-    detected = find_volume_changes(by_format, [*valid.values(), *new_returns], since)
+    detected = find_volume_changes(by_format, [*valid.values(), *new_resumptions], since)
     new_changes = []
-    for change in new_returns + detected:
+    for change in new_resumptions + detected:
         recounted = recount(by_format, total, change)
         if not is_undone(total, recounted):
             new_changes.append(recounted)
@@ -97,20 +99,20 @@ def find_contradicted(
     """Return the event IDs, among `reviewed`, of the volume changes that the counts contradict.
 
     An unnoticed gap in earlier checks can cause such volume changes. Falls from day `since` on are
-    left to `revise_volume_changes`, together with their returns, because it may redate or correct
-    them instead.
+    left to `revise_volume_changes`, together with their resumptions, because it may redate or
+    correct them instead.
     """
     total = sum_series(by_format.values())
-    returns_after_stops = set[int]()
+    resumptions_after_stops = set[int]()
     for stored in known.values():
-        returns_after_stops.update(_ids_of_returns(stored, known))
+        resumptions_after_stops.update(_ids_of_resumptions(stored, known))
 
     contradicted = set[int]()
     for event_id in reviewed:
         stored = known[event_id]
         if _last_day(stored) < since and is_undone(total, stored):
-            contradicted |= {event_id, *_ids_of_returns(stored, known)}
-        elif event_id not in returns_after_stops and is_false_rise(by_format, total, stored):
+            contradicted |= {event_id, *_ids_of_resumptions(stored, known)}
+        elif event_id not in resumptions_after_stops and is_false_rise(by_format, total, stored):
             contradicted.add(event_id)
     return contradicted
 
@@ -124,11 +126,11 @@ def _days_with_late_ads(total: Series, fall: DatedVolumeChange) -> list[int]:
     """Return the days after a fall with more ads than the fall allows, up to a lasting pause."""
     if fall.kind is Kind.ADS_STOPPED:
         # A stop allows no ad that is still in the archive.
-        levels = total.listed
+        levels = total.listed_level
         max_level = 0.0
     else:
         # A cutback allows half the usual ads, counting those that have left the archive too.
-        levels = total.whole
+        levels = total.regular_and_removed_level
         max_level = CUTBACK_SHARE * usual_level(levels, fall.day)
 
     days: list[int] = []
@@ -150,11 +152,13 @@ def _is_undecided(total: Series, fall: DatedVolumeChange) -> bool:
     """Return whether it is too early to revise a fall, because its late ads still seem to run."""
     late_days = _days_with_late_ads(total, fall)
     still_seem_to_run = late_days[-1] >= TODAY_INDEX - LAG_DAYS
+
+    # If they were last shown before the fall was confirmed, they may in fact have ended.
     may_have_just_ended = late_days[-1] <= _confirmed_on(fall)
 
     # A few late ads may turn the fall into a cutback, but it takes some days to see that.
     are_recent = TODAY_INDEX - late_days[0] < WEEK + LAG_DAYS
-    may_be_cutback = are_recent and stays_low(total.regular, fall.day)
+    may_be_cutback = are_recent and stays_low(total.regular_level, fall.day)
     return still_seem_to_run and (may_have_just_ended or may_be_cutback)
 
 
@@ -165,24 +169,27 @@ def _redate_fall(total: Series, fall: DatedVolumeChange) -> DatedVolumeChange | 
     if still_seem_to_run or new_day > _confirmed_on(fall) + WEEK:
         return None
 
-    # Keep the day of confirmation, so that the fall does not open a second report.
+    # `established_after` counts the days from the fall to its confirmation. The day of confirmation
+    # must not move, or the reports of two different periods would both lead with this fall.
     first_confirmed_on = fall.day + fall.change.established_after
     change = replace(fall.change, days=1, established_after=first_confirmed_on - new_day)
     return fall._replace(day=new_day, change=change)
 
 
-def _ids_of_returns(stop: DatedVolumeChange, known: _ChangesById) -> list[int]:
-    """Return the event IDs of the stored returns that ended a stop. Other kinds have none."""
+def _ids_of_resumptions(stop: DatedVolumeChange, known: _ChangesById) -> list[int]:
+    """Return the event IDs of the stored resumptions that ended a stop. Other kinds have none."""
     if stop.kind is not Kind.ADS_STOPPED:
         return []
-    return_ids = []
+    resumption_ids = []
     for event_id, stored in known.items():
         last_day_with_ads = stored.day - stored.change.absent_days - 1
         if stored.kind is Kind.ADS_RESUMED and last_day_with_ads == stop.day:
-            return_ids.append(event_id)
-    return return_ids
+            resumption_ids.append(event_id)
+    return resumption_ids
 
 
-def _with_absence_since(stop: DatedVolumeChange, comeback: DatedVolumeChange) -> DatedVolumeChange:
-    days_between = comeback.day - stop.day - 1
-    return comeback._replace(change=replace(comeback.change, absent_days=days_between))
+def _with_absence_since(
+    stop: DatedVolumeChange, resumption: DatedVolumeChange
+) -> DatedVolumeChange:
+    days_between = resumption.day - stop.day - 1
+    return resumption._replace(change=replace(resumption.change, absent_days=days_between))

@@ -7,21 +7,12 @@ Days are indexes, from 0 (a year ago) to `TODAY_INDEX`. `thresholds` explains ea
 A *level* is the number of ads shown on a day. Some ads are rarely shown, and Google removes others
 from its archive, so `Series` has several levels:
 
-| Series     | Ads still in the archive             | Removed ads  |
-| ---------- | ------------------------------------ | ------------ |
-| `listed`   | all                                  | none         |
-| `stored`   | all                                  | all          |
-| `regular`  | not the rare ones                    | none         |
-| `unlisted` | none                                 | not the rare |
-| `whole`    | not the rare ones                    | not the rare |
-| `drawn`    | not the rare ones that have ended    | none         |
+- `listed_level` has the ads that are still in the archive, and `stored_level` adds the removed ads.
+- `regular_level` (listed ads) and `removed_level` (removed ads) leave out the rarely shown ads.
 
-In `drawn`, a running ad that skips days counts up to the check, even after its last showing.
-`starts` has the listed ads that were first shown on each day, and `began` adds the removed ones.
-
-A launch or a *fall* (cutback or stop) must show in both `regular` and `stored`, so that rare ads, a
-removed advertiser or a truncated listing cannot cause one. A volume change's figures are levels
-until `recount` replaces them with the counts that users see.
+A launch or a *fall* (cutback or stop) must show in both `regular_level` and `stored_level`, so that
+rare ads, a removed advertiser or a truncated listing cannot cause one. A volume change's figures
+are levels until `recount` replaces them with the counts that users see.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -45,6 +36,9 @@ from ppcfetch.ad_volume.volume_changes import FALL_KINDS, DatedVolumeChange, Vol
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
+_OVERLAP_DAYS = 2
+"""Ads and their replacements may both be shown on this many days."""
+
 
 @dataclass(frozen=True, slots=True)
 class _Year:
@@ -67,7 +61,7 @@ def find_volume_changes(
     first_day = max(since, 0)
     # Look a month further back for a stop: removed ads may have delayed its confirmation.
     for day in range(max(since - MONTH, 0), first_day):
-        if any(year.total.listed[day + 1 :]):
+        if any(year.total.listed_level[day + 1 :]):
             continue
         if stop := _detect_stop(year, day):
             year.known.append(stop)
@@ -81,25 +75,25 @@ def find_volume_changes(
 
 
 def with_late_ads(
-    by_format: Mapping[AdFormat, Series], stored: DatedVolumeChange
+    by_format: Mapping[AdFormat, Series], reported: DatedVolumeChange
 ) -> DatedVolumeChange:
     """Add late-listed ads of its first week to a launch or new format. Leave other kinds alone."""
-    if stored.kind is Kind.ADS_LAUNCHED:
+    if reported.kind is Kind.ADS_LAUNCHED:
         formats = set(by_format)
-    elif stored.kind is Kind.FORMAT_NEW:
-        formats = stored.change.started.keys() & by_format.keys()
+    elif reported.kind is Kind.FORMAT_NEW:
+        formats = reported.change.started.keys() & by_format.keys()
     else:
-        return stored
-    if not 0 <= stored.day < TODAY_INDEX:
-        return stored
+        return reported
+    if not 0 <= reported.day < TODAY_INDEX:
+        return reported
 
     year = _Year(by_format, sum_series(by_format.values()), known=[])
-    batch = _measure_batch(year, stored.day, formats)
-    if sum(batch.started.values()) <= stored.ads:
-        return stored
-    after = max(batch.after, stored.change.after)
-    change = replace(stored.change, started=batch.started, days=batch.days, after=after)
-    return stored._replace(change=change)
+    batch = _measure_batch(year, reported.day, formats)
+    if sum(batch.started.values()) <= reported.ads:
+        return reported
+    after = max(batch.after, reported.change.after)
+    change = replace(reported.change, started=batch.started, days=batch.days, after=after)
+    return reported._replace(change=change)
 
 
 def find_return(
@@ -145,19 +139,19 @@ def baseline_start(dated: DatedVolumeChange) -> int:
 def _detect_return(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a return: any ad after a recorded stop, or a few ads after a month without any."""
     total = year.total
-    if not total.listed[day]:
+    if not total.listed_level[day]:
         return None
-    peak = max(total.listed[day : day + WEEK])
+    peak = max(total.listed_level[day : day + WEEK])
 
     stop = ongoing_stop(year.known)
     if stop and stop.day < day:
         last_shown = stop.day
     elif peak >= limits.MIN_CHANGE_ADS and _ends_unreported_absence(year, day):
-        last_shown = max(index for index in range(day) if total.stored[index])
+        last_shown = max(index for index in range(day) if total.stored_level[index])
     else:
         return None
 
-    peak_day = total.listed.index(peak, day)
+    peak_day = total.listed_level.index(peak, day)
     days = peak_day - day + 1
     started = _count_starts(year, year.by_format, day, days)
     change = VolumeChange(
@@ -168,7 +162,7 @@ def _detect_return(year: _Year, day: int) -> DatedVolumeChange | None:
 
 def _ends_unreported_absence(year: _Year, day: int) -> bool:
     """Return whether ads ran once, but not in the month before a day, and no return is near."""
-    levels = year.total.stored
+    levels = year.total.stored_level
     if any(days_before(levels, day, MONTH)) or not any(levels[:day]):
         return False
     return not year.between(day - MONTH, day + MONTH, Kind.ADS_RESUMED)
@@ -176,20 +170,22 @@ def _ends_unreported_absence(year: _Year, day: int) -> bool:
 
 def _detect_new_format(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a few ads starting within a week in a long-unused format, while other ads run."""
-    if not (year.total.starts[day] and limits.MIN_HISTORY_DAYS <= day <= TODAY_INDEX - LAG_DAYS):
+    if not (
+        year.total.listed_starts[day] and limits.MIN_HISTORY_DAYS <= day <= TODAY_INDEX - LAG_DAYS
+    ):
         return None
     nearby_changes = year.between(day - MONTH, day + MONTH, Kind.FORMAT_NEW, Kind.ADS_LAUNCHED)
     new_formats = []
     for ad_format, series in year.by_format.items():
         if ad_format is AdFormat.UNKNOWN:
             continue
-        if any(days_before(series.stored, day, limits.FORMAT_UNUSED)):
+        if any(days_before(series.stored_level, day, limits.FORMAT_UNUSED)):
             continue
-        has_enough_ads = sum(series.starts[day : day + WEEK]) >= limits.MIN_CHANGE_ADS
+        has_enough_ads = sum(series.listed_starts[day : day + WEEK]) >= limits.MIN_CHANGE_ADS
         is_reported = any(ad_format in nearby.change.started for nearby in nearby_changes)
         if has_enough_ads and not is_reported:
             new_formats.append(ad_format)
-    if not any(year.by_format[ad_format].starts[day] for ad_format in new_formats):
+    if not any(year.by_format[ad_format].listed_starts[day] for ad_format in new_formats):
         return None
 
     batch = _measure_batch(year, day, new_formats)
@@ -199,16 +195,16 @@ def _detect_new_format(year: _Year, day: int) -> DatedVolumeChange | None:
     launch = _detect_launch(year, day)
     if launch is not None and new_format.ads < launch.ads / 2:
         return None  # It is only a small part of a launch.
-    if recent_level(year.total.listed, day) <= 0:
+    if recent_level(year.total.listed_level, day) <= 0:
         return None  # The domain was not advertising.
     return new_format
 
 
 def _detect_launch(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a launch: unusually many ads start within a week, and the level rises with them."""
-    starts = year.total.starts
+    starts = year.total.listed_starts
     if not (starts[day] and MONTH <= day <= TODAY_INDEX - LAG_DAYS):
-        return None
+        return None  # No ad started, or too few days before or after this one are known.
     week_starts = starts[day : day + WEEK]
     new_ads = sum(week_starts)
     if not is_burst(new_ads, year.total, day):
@@ -234,6 +230,7 @@ def _is_launch_reported(year: _Year, day: int, new_ads: int) -> bool:
 
 def _has_level_risen(year: _Year, day: int, new_ads: int) -> bool:
     """Return whether the level grew after a day, even beyond what nearby changes have reported."""
+    # Growth that a nearby launch, new format or return has reported does not count again.
     rise_kinds = {known.kind for known in year.known} - FALL_KINDS
     rises = year.between(day - MONTH, day + WEEK, *rise_kinds)
     reported_level = max((rise.change.after for rise in rises), default=0)
@@ -246,14 +243,14 @@ def _has_level_risen(year: _Year, day: int, new_ads: int) -> bool:
 
     # Three days of levels are enough, unless the ads may just replace a similar recent batch.
     total = year.total
-    largest_recent_batch = max(days_before(total.starts, day, limits.REPLACED_WITHIN))
+    largest_recent_batch = max(days_before(total.listed_starts, day, limits.REPLACED_WITHIN))
     wait_days = LAG_DAYS
     if largest_recent_batch >= new_ads / 2:
         wait_days = WEEK
 
     latest_end = min(day + WEEK, TODAY_INDEX)
     for end in range(day + wait_days, latest_end + 1):
-        if has_risen(total.regular, end) and has_risen(total.stored, end):
+        if has_risen(total.regular_level, end) and has_risen(total.stored_level, end):
             return True
     return False
 
@@ -261,26 +258,22 @@ def _has_level_risen(year: _Year, day: int, new_ads: int) -> bool:
 def _detect_stop(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a stop: no ad is shown for two weeks, after at least a few had been running."""
     total = year.total
-    if not total.listed[day] or any(total.listed[fortnight_after(day)]):
+    if not total.listed_level[day] or any(total.listed_level[fortnight_after(day)]):
         return None
 
-    # An ad that has left the archive may have been the last one shown, and may be listed again.
-    last_shown = day
-    for index in range(day, min(day + WEEK, TODAY_INDEX)):
-        if total.unlisted[index]:
-            last_shown = index
-
+    last_shown = _last_day_with_removed_ads(total, day)
     fortnight = fortnight_after(last_shown)
-    if any(total.listed[fortnight]) or any(total.unlisted[fortnight]):
+    if any(total.listed_level[fortnight]) or any(total.removed_level[fortnight]):
         return None  # An ad was shown in those two weeks, even if it has since left the archive.
 
-    listed_level = recent_level(total.regular, day + 1)
-    max_unlisted = max(1, limits.BIG_SHARE * listed_level)
-    if max(total.stored[fortnight], default=0) > max_unlisted:
+    level_before = recent_level(total.regular_level, day + 1)
+    max_removed_ads = max(1, limits.BIG_SHARE * level_before)
+    if max(total.stored_level[fortnight], default=0) > max_removed_ads:
         return None  # Too many removed ads may still run.
 
     # At most one removed ad counts among the ads that were stopped.
-    stopped_ads = min(recent_level(total.whole, day + 1), listed_level + 1)
+    level_with_removed = recent_level(total.regular_and_removed_level, day + 1)
+    stopped_ads = min(level_with_removed, level_before + 1)
     if stopped_ads < limits.MIN_CHANGE_ADS:
         return None
 
@@ -294,26 +287,36 @@ def _detect_stop(year: _Year, day: int) -> DatedVolumeChange | None:
     return DatedVolumeChange(Kind.ADS_STOPPED, last_shown, change)
 
 
+def _last_day_with_removed_ads(total: Series, day: int) -> int:
+    """Return the last day of the week from `day` on which a removed ad was shown, or else `day`.
+
+    A stop is dated by such an ad too, because the archive may list the ad again.
+    """
+    week = range(day, min(day + WEEK, TODAY_INDEX))
+    return max((index for index in week if total.removed_level[index]), default=day)
+
+
 def _detect_cutback(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a cutback: for two weeks, some ads still run, but at most half the usual level."""
     total = year.total
     if not MONTH <= day <= TODAY_INDEX - CONFIRM_DAYS:
-        return None
-    if not (stays_low(total.regular, day) and stays_low(total.stored, day)):
+        return None  # It needs a month of figures before the day, and two weeks after it.
+    if not (stays_low(total.regular_level, day) and stays_low(total.stored_level, day)):
         return None
 
-    # Ads must be shown on most of those days, and recently enough to count as running at the end.
+    # Some ads must still run, or it is a stop. An ad runs until `LAG_DAYS` after its last showing.
     fortnight = fortnight_after(day)
-    remaining = total.listed[fortnight]
-    last_four_days = remaining[-(LAG_DAYS + 1) :]
-    if not median_low(remaining) or not any(last_four_days):
+    remaining = total.listed_level[fortnight]
+    has_ads_on_most_days = median_low(remaining) != 0
+    has_ads_at_end = any(remaining[-(LAG_DAYS + 1) :])
+    if not (has_ads_on_most_days and has_ads_at_end):
         return None
 
-    before = usual_level(total.regular, day)
-    after = median_high(total.regular[fortnight])
+    before = usual_level(total.regular_level, day)
+    after = median_high(total.regular_level[fortnight])
     # Date the cutback by the last day above half the usual level.
     half_usual = limits.CUTBACK_SHARE * before
-    fell_on = max(index for index in range(day + 1) if total.regular[index] > half_usual)
+    fell_on = max(index for index in range(day + 1) if total.regular_level[index] > half_usual)
 
     wait_days = _days_to_confirm_fall(total, fell_on, before - after)
     if fell_on + wait_days > TODAY_INDEX:
@@ -323,8 +326,8 @@ def _detect_cutback(year: _Year, day: int) -> DatedVolumeChange | None:
     if year.between(fell_on, day, Kind.ADS_STOPPED):
         return None  # The fall is already reported as a stop.
     # Add the running ads that skip days to both figures.
-    rare = median_high(total.drawn[fortnight]) - after
-    change = VolumeChange(before + rare, after + rare, established_after=wait_days)
+    skipping_ads = median_high(total.regular_and_running_level[fortnight]) - after
+    change = VolumeChange(before + skipping_ads, after + skipping_ads, established_after=wait_days)
     return DatedVolumeChange(Kind.ADS_CUT_BACK, fell_on, change)
 
 
@@ -335,10 +338,10 @@ def _days_to_confirm_fall(total: Series, day: int, lost: int) -> int:
     so again, and the archive may be late in listing the replacements.
     """
     period = limits.REPLACED_WITHIN
-    started_lately = sum(days_before(total.starts, day + 1, period))
-    started_earlier = sum(days_before(total.starts, day + 1 - period, period))
+    started_lately = sum(days_before(total.listed_starts, day + 1, period))
+    started_earlier = sum(days_before(total.listed_starts, day + 1 - period, period))
     started = min(started_lately, started_earlier)
-    is_steady = all(days_before(total.listed, day, limits.USUAL_DAYS))
+    is_steady = all(days_before(total.listed_level, day, limits.USUAL_DAYS))
     if is_steady and started >= limits.REPLACED_SHARE * lost:
         return limits.MAX_DELAY_DAYS
     return CONFIRM_DAYS
@@ -354,12 +357,12 @@ def _measure_batch(year: _Year, day: int, formats: Iterable[AdFormat]) -> Volume
     min_starts = limits.STRAY_SHARE * max(daily_starts)
     days = max(length for length, ads in enumerate(daily_starts, 1) if ads >= min_starts)
 
-    # Take the highest level that three days have reached, as a replacement overlaps for one or two.
-    levels = year.total.drawn
-    highest_three = nlargest(LAG_DAYS, levels[day : day + WEEK])
+    # Ignore the week's highest days, on which old ads may overlap with their replacements.
+    levels = year.total.regular_and_running_level
+    highest_levels = nlargest(_OVERLAP_DAYS + 1, levels[day : day + WEEK])
     return VolumeChange(
         before=recent_level(levels, day),
-        after=min(highest_three),
+        after=min(highest_levels),
         started=_count_starts(year, formats, day, days),
         days=days,
         established_after=LAG_DAYS,
@@ -369,5 +372,5 @@ def _measure_batch(year: _Year, day: int, formats: Iterable[AdFormat]) -> Volume
 def _count_starts(
     year: _Year, formats: Iterable[AdFormat], day: int, days: int
 ) -> dict[AdFormat, int]:
-    counts = {name: sum(year.by_format[name].starts[day : day + days]) for name in formats}
+    counts = {name: sum(year.by_format[name].listed_starts[day : day + days]) for name in formats}
     return {name: ads for name, ads in counts.items() if ads}

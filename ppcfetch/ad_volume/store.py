@@ -23,20 +23,23 @@ _BATCH_SIZE = 500
 
 
 class _StoredSeries(msgspec.Struct):
-    """The JSON column `series`. `Activity` explains the fields. Their names are stored keys.
-
-    Despite its name, `levels` has counts. It becomes `Activity.past_counts`.
-    """
+    """The JSON column `series`. The names of the fields are stored keys, and cannot change."""
 
     running: Mapping[AdFormat, int]
+    """The running ads on the day of the check."""
     levels: Mapping[AdFormat, Sequence[int]]
+    """The running ads on each earlier day."""
     starts: Mapping[AdFormat, Sequence[int]]
+    """The ads that were first shown on each day."""
     regular: Sequence[int]
+    """The ads that were shown on each day, without the rarely shown ones."""
     rare: Sequence[int] = ()
+    """The rarely shown ads of each day that still run. `uncounted` has those that have ended."""
     ended: Sequence[int] = ()
     resumed: Mapping[int, int] = {}
     removed: Mapping[int, int] = {}
     unseen: Mapping[int, int] = {}
+    """Removed ads that may have run on. Like the two fields above, this omits days with none."""
     completeness: Completeness = Completeness()
     uncounted: Sequence[int] = ()
 
@@ -101,10 +104,10 @@ def read_running(connection: Connection, domain: str) -> RunningAds | None:
     row = run_sql(connection, select_running, plan_once=True).one_or_none()
     if row is None:
         return None
-    running = _RUNNING_ADS_DECODER.decode(row.running)
-    if running.fetch_id != row.fetch_id:
+    running_ads = _RUNNING_ADS_DECODER.decode(row.running)
+    if running_ads.fetch_id != row.fetch_id:
         return None  # The column is left over from an earlier count.
-    return running
+    return running_ads
 
 
 def store_activity(
@@ -127,8 +130,8 @@ def store_activity(
 
     running_json = None
     if counts.running_ads:
-        running = replace(counts.running_ads, fetch_id=check_id)
-        running_json = msgspec.json.encode(running).decode()
+        running_ads = replace(counts.running_ads, fetch_id=check_id)
+        running_json = msgspec.json.encode(running_ads).decode()
 
     upsert = t"""
         INSERT INTO domain_activity (
@@ -162,31 +165,30 @@ def _series_to_store(
     past_counts = {}
     starts = {}
     for ad_format, series in counts.by_format.items():
-        if any(series.running):
-            past_counts[ad_format] = series.running[:TODAY_INDEX]
-        if any(series.began):
-            starts[ad_format] = series.began
+        if any(series.running_count):
+            past_counts[ad_format] = series.running_count[:TODAY_INDEX]
+        if any(series.all_starts):
+            starts[ad_format] = series.all_starts
 
-    # The counted series differ in which rarely shown ads they include: `listed` has all of them,
-    # `drawn` those that still run, and `regular` none.
+    # Rarely shown ads are stored apart: those that still run, and those that have ended.
     still_running_rare = []
     ended_rare = []
     for day in range(TODAY_INDEX):
-        still_running_rare.append(total.drawn[day] - total.regular[day])
-        # `drawn` exceeds `listed` in the last days, where it prolongs the ads that skip days.
-        ended_rare.append(max(total.listed[day] - total.drawn[day], 0))
+        without_ended_rare = total.regular_and_running_level[day]
+        still_running_rare.append(without_ended_rare - total.regular_level[day])
+        # The difference can be negative in the last days, where ads that skip days are prolonged.
+        ended_rare.append(max(total.listed_level[day] - without_ended_rare, 0))
 
     return _StoredSeries(
         running=counts.running,
         levels=past_counts,
-        # Unlike their namesakes in `Series`, these two include ads that have left the archive.
         starts=starts,
-        regular=total.whole[:TODAY_INDEX],
+        regular=total.regular_and_removed_level[:TODAY_INDEX],
         rare=still_running_rare,
         ended=total.ended,
         resumed=_to_sparse(total.resumed),
         removed=_to_sparse(total.removed),
-        unseen=_to_sparse(total.unseen),
+        unseen=_to_sparse(total.maybe_running),
         completeness=completeness,
         uncounted=ended_rare,
     )
@@ -194,7 +196,7 @@ def _series_to_store(
 
 def _last_day_with_ads(total: Series, checked_on: date) -> date | None:
     """Return the last day on which an ad that is still in the archive was shown."""
-    for days_ago, ads in enumerate(reversed(total.listed)):
+    for days_ago, ads in enumerate(reversed(total.listed_level)):
         if ads:
             return checked_on - timedelta(days=days_ago)
     return None

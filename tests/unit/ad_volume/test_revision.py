@@ -29,7 +29,9 @@ def listed_on(today, batches):
                 series[end + grace] -= ads
     levels, running = (list(accumulate(series[: TODAY_INDEX + 1])) for series in (changes, counted))
     starts = starts[: TODAY_INDEX + 1]
-    return {AdFormat.TEXT: Series(starts, levels, levels, levels, levels, running, began=starts)}
+    return {
+        AdFormat.TEXT: Series(starts, levels, levels, levels, levels, running, all_starts=starts)
+    }
 
 
 def follow(batches, checks):
