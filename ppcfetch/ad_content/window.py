@@ -1,7 +1,7 @@
 """Choose which of a domain's ads have their previews downloaded, and in which order.
 
 A retailer may have 50,000 ads, and the text of each costs a download of its preview, a script or
-picture. So only a limited number, `window`, is downloaded automatically. Those are mainly active
+picture. So only a limited number, `max_ads`, is downloaded automatically. Those are mainly active
 ads (shown within 30 days), and up to a quarter of the limit is reserved for new ads. An ad that a
 user opens is always downloaded. `Priority` gives the order, and `previews` does the downloads.
 
@@ -110,8 +110,8 @@ class PendingPreviews:
     """The earliest future retry of a preview that got no response or was refused."""
 
 
-def newest_ads_sql(domain: str, window: int) -> Template:
-    """Select a domain's `window` most recently shown ads."""
+def newest_ads_sql(domain: str, max_ads: int) -> Template:
+    """Select a domain's `max_ads` most recently shown ads."""
     # Each format is queried separately, because the index is ordered by format first.
     return t"""
         SELECT of_format.*
@@ -120,29 +120,29 @@ def newest_ads_sql(domain: str, window: int) -> Template:
             SELECT * FROM ads
             WHERE domain = {domain} AND format = formats.format
             ORDER BY {_NEWEST_FIRST}
-            LIMIT {window}
+            LIMIT {max_ads}
         ) of_format
         ORDER BY {_NEWEST_FIRST}
-        LIMIT {window}
+        LIMIT {max_ads}
     """
 
 
-def current_ads_sql(domain: str, window: int) -> Template:
+def current_ads_sql(domain: str, max_ads: int) -> Template:
     """Select the ads of `newest_ads_sql` that are active or on the first screen."""
     return t"""
         SELECT * FROM (
             SELECT *, row_number() OVER (ORDER BY {_NEWEST_FIRST}) AS place
-            FROM ({newest_ads_sql(domain, window)}) newest
+            FROM ({newest_ads_sql(domain, max_ads)}) newest
         ) numbered
         WHERE place <= {SCREEN_ADS:literal} OR last_shown > {read_since_sql(domain)}
     """
 
 
-def pending_previews(connection: Connection, domain: str, window: int) -> PendingPreviews:
+def pending_previews(connection: Connection, domain: str, max_ads: int) -> PendingPreviews:
     """Return the ads whose previews were not read, have changed or are due for another try."""
     automatic_ads = []
-    if window:
-        automatic_ads = _choose_automatic_ads(connection, domain, window)
+    if max_ads:
+        automatic_ads = _choose_automatic_ads(connection, domain, max_ads)
     # Ads that users have opened come first, and do not count towards the limit.
     opened_ads = t"""
         SELECT ad.*
@@ -163,35 +163,35 @@ def pending_previews(connection: Connection, domain: str, window: int) -> Pendin
 
 
 def _choose_automatic_ads(
-    connection: Connection, domain: str, window: int
+    connection: Connection, domain: str, max_ads: int
 ) -> list[tuple[Row[Any], Priority]]:
-    """Return up to `window` rows of `_read_states`, due or not, in download order."""
-    states = _read_states(connection, current_ads_sql(domain, window))
-    candidates = list(states)
+    """Return up to `max_ads` rows of `_read_states`, due or not, in download order."""
+    rows_by_ad = _read_states(connection, current_ads_sql(domain, max_ads))
+    candidates = list(rows_by_ad)
     other_advertisers: Sequence[str] = ()
-    if len(states) == window:
+    if len(rows_by_ad) == max_ads:
         # The limit may have cut off new ads and other advertisers' ads, so select those separately.
         other_advertisers = _other_advertisers(connection, domain)
-        new_ads = _read_states(connection, _new_ads_sql(domain, window))
+        new_ads = _read_states(connection, _new_ads_sql(domain, max_ads))
         others_ads = {}
         if other_advertisers:
             others_ads = _read_states(
-                connection, _others_ads_sql(domain, other_advertisers, window)
+                connection, _others_ads_sql(domain, other_advertisers, max_ads)
             )
         # New ads reveal what has changed, so they go right after the first screen.
         candidates = [*candidates[:SCREEN_ADS], *new_ads, *candidates[SCREEN_ADS:], *others_ads]
         candidates = list(dict.fromkeys(candidates))  # An ad keeps only its first place.
-        states = new_ads | states | others_ads
-    elif any(row.is_due for row in states.values()):
+        rows_by_ad = new_ads | rows_by_ad | others_ads
+    elif any(row.is_due for row in rows_by_ad.values()):
         # Advertisers only affect the order, so their query is skipped if nothing is due.
         other_advertisers = _other_advertisers(connection, domain)
 
-    chosen = _prioritise(candidates, other_advertisers)[:window]
-    return [(states[key], priority) for key, priority in chosen]
+    chosen = _prioritise(candidates, other_advertisers)[:max_ads]
+    return [(rows_by_ad[key], priority) for key, priority in chosen]
 
 
-def _new_ads_sql(domain: str, window: int) -> Template:
-    """Select the ads that began in the last week, up to a quarter of `window`."""
+def _new_ads_sql(domain: str, max_ads: int) -> Template:
+    """Select the ads that began in the last week, up to a quarter of `max_ads`."""
     return t"""
         SELECT of_format.*
         FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS formats (format)
@@ -200,15 +200,15 @@ def _new_ads_sql(domain: str, window: int) -> Template:
             WHERE domain = {domain} AND format = formats.format
                 AND first_shown > now() - {RECENT_PERIOD:literal}
             ORDER BY first_shown DESC NULLS LAST, advertiser_id, creative_id
-            LIMIT {window} / 4
+            LIMIT {max_ads} / 4
         ) of_format
         ORDER BY first_shown DESC, advertiser_id, creative_id
-        LIMIT {window} / 4
+        LIMIT {max_ads} / 4
     """
 
 
-def _others_ads_sql(domain: str, advertiser_ids: Sequence[str], window: int) -> Template:
-    """Select up to `window` active ads of these advertisers, taking from each in turn."""
+def _others_ads_sql(domain: str, advertiser_ids: Sequence[str], max_ads: int) -> Template:
+    """Select up to `max_ads` active ads of these advertisers, taking from each in turn."""
     return t"""
         SELECT active_ads.*
         FROM (
@@ -226,25 +226,25 @@ def _others_ads_sql(domain: str, advertiser_ids: Sequence[str], window: int) -> 
         WHERE running_total <= {MAX_SEARCHED:literal}
         -- Round-robin: the first ad of every advertiser, then the second, and so on.
         ORDER BY place, active_ads.advertiser_id
-        LIMIT {window}
+        LIMIT {max_ads}
     """
 
 
-def due_ads(connection: Connection, domain: str, window: int) -> Sequence[DueAd]:
+def due_ads(connection: Connection, domain: str, max_ads: int) -> Sequence[DueAd]:
     """Return the ads whose previews are due, most urgent first."""
-    return pending_previews(connection, domain, window).due
+    return pending_previews(connection, domain, max_ads).due
 
 
 def unread_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
     """Filter `ads` to those whose preview is due, or whose picture was deleted."""
-    states = _read_states(connection, _ads_by_key_sql(domain, ads))
-    return [key for key, row in states.items() if row.is_due or row.is_pruned]
+    rows_by_ad = _read_states(connection, _ads_by_key_sql(domain, ads))
+    return [key for key, row in rows_by_ad.items() if row.is_due or row.is_pruned]
 
 
 def due_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
     """Filter `ads` to those whose preview is due."""
-    states = _read_states(connection, _ads_by_key_sql(domain, ads))
-    return [key for key, row in states.items() if row.is_due]
+    rows_by_ad = _read_states(connection, _ads_by_key_sql(domain, ads))
+    return [key for key, row in rows_by_ad.items() if row.is_due]
 
 
 def lock_advertisers(connection: Connection, advertisers: Iterable[str]) -> None:
@@ -286,8 +286,8 @@ def transcribe_first(connection: Connection, domain: str, ads: Collection[AdKey]
 
 def request_deleted_pictures(connection: Connection, domain: str) -> None:
     """Request again the first screen's pictures that were deleted to free space."""
-    states = _read_states(connection, newest_ads_sql(domain, SCREEN_ADS))
-    mark_opened(connection, domain, [key for key, row in states.items() if row.is_pruned])
+    rows_by_ad = _read_states(connection, newest_ads_sql(domain, SCREEN_ADS))
+    mark_opened(connection, domain, [key for key, row in rows_by_ad.items() if row.is_pruned])
 
 
 def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
@@ -366,10 +366,11 @@ def _read_states(connection: Connection, ads: Template) -> dict[AdKey, Row[Any]]
                 {_PREVIEW_ADDRESS} AS address
             FROM ads
             WHERE advertiser_id = chosen.advertiser_id AND creative_id = chosen.creative_id
+            -- False sorts first, so a copy that has a preview is preferred.
             ORDER BY preview_kind = {_NO_PREVIEW:literal}, last_fetch_id DESC
             LIMIT 1
         ) latest
-        -- The outcome of the last download.
+        -- The outcome of the last download. `read_from` is the `address` that it used.
         LEFT JOIN LATERAL (
             SELECT state, problem, read_from, asked_at, {_retry_at_sql()} AS retry_at,
                 -- Only a picture that was deleted leaves its perceptual hash (look) behind.

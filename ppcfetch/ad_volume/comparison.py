@@ -52,7 +52,7 @@ class Comparison:
     before: float | None = None
     """The baseline. None if `baseline_for` has none, or `ads` is unknown or outdated."""
     direction: int = 0
-    """The arrow: 1 for up, -1 for down, and 0 for none. See also `difference`."""
+    """The arrow: 1 for up, -1 for down. It is 0 unless the `difference` is a real trend."""
     is_provisional: bool = False
     """Whether the numbers show a fall so recent that late-listed ads may undo it."""
     is_fall_by_removal: bool = False
@@ -61,9 +61,9 @@ class Comparison:
     """Whether `ads` is a minimum; see `minimums`."""
     awaits_late_ads: bool = False
     """Whether `ads` is a low last count, which ads that the archive lists late often raise."""
-    is_before_lower_bound: bool = False
+    is_baseline_lower_bound: bool = False
     """Whether the baseline lacks many rarely shown ads."""
-    is_with_start: bool = False
+    is_baseline_one_day: bool = False
     """Whether the baseline is the count on the day before the period, and not an average."""
 
     @property
@@ -74,7 +74,7 @@ class Comparison:
         return _big_change_sign(self.before, self.ads)
 
     @property
-    def is_level(self) -> bool:
+    def is_steady(self) -> bool:
         """Whether both numbers are known, and close to each other."""
         return self.before is not None and not self.difference
 
@@ -140,69 +140,12 @@ def compare_with_start(activity: Activity, first: date, last: date) -> Compariso
         comparison,
         earlier=(start, start),
         before=before,
-        is_before_lower_bound=is_count_minimum(activity, start),
-        is_with_start=True,
+        is_baseline_lower_bound=is_count_minimum(activity, start),
+        is_baseline_one_day=True,
     )
-    if comparison.is_before_lower_bound and comparison.difference > 0:
+    if comparison.is_baseline_lower_bound and comparison.difference > 0:
         return comparison  # The ads that the first count lacks may have faked the rise.
     return _with_arrow(activity, comparison)
-
-
-def _measure(activity: Activity, first: date, last: date, *, is_over: bool) -> Comparison:
-    """Return the two numbers of a comparison, without deciding on an arrow."""
-    day = min(last, activity.checked_on)
-    earlier_first, earlier_last = earlier = baseline_period(first, last, is_over=is_over)
-
-    ads = None
-    if is_over:
-        ads = activity.average(first, last)
-    is_average = ads is not None
-    if is_average:
-        is_outdated = False
-        may_rise = False
-        is_lower_bound = is_average_minimum(activity, first, day)
-    else:
-        ads = activity.running_on(day)
-        is_outdated = day < first or (last - day).days > CONFIRM_DAYS
-        may_rise = awaits_late_ads(activity, day)
-        is_lower_bound = may_rise or is_average_minimum(activity, day, day)
-
-    before = None
-    if ads is not None and not is_outdated and activity.completeness.covers(earlier_first, day):
-        before = baseline_for(activity, earlier, ads)
-
-    return Comparison(
-        first=first,
-        last=last,
-        day=day,
-        earlier=earlier,
-        ads=ads,
-        is_average=is_average,
-        is_outdated=is_outdated,
-        before=before,
-        is_lower_bound=is_lower_bound,
-        awaits_late_ads=may_rise,
-        is_before_lower_bound=activity.is_undercounted(earlier_first, earlier_last),
-    )
-
-
-def _with_arrow(activity: Activity, comparison: Comparison) -> Comparison:
-    """Decide whether a big difference between the two numbers is shown as a rise or a fall."""
-    ads, before = comparison.ads, comparison.before
-    if ads is None or before is None or not comparison.difference:
-        return comparison
-
-    if comparison.difference < 0:
-        # Show no arrow if the fall disappears once removed ads are taken out of the baseline.
-        removed = _lost_by_removal(activity, comparison)
-        if _big_change_sign(max(before - removed, 0), ads) >= 0:
-            return replace(comparison, is_fall_by_removal=True)
-        is_provisional = _is_unconfirmed_fall(activity, before, comparison.day)
-        comparison = replace(comparison, is_provisional=is_provisional)
-
-    if comparison.is_average or _do_levels_agree(activity, comparison):
-        return replace(comparison, direction=comparison.difference)
-    return comparison
 
 
 def compare_last_30_days(activity: Activity, today: date) -> Comparison:
@@ -214,7 +157,7 @@ def shifted_formats(
     activity: Activity, comparison: Comparison
 ) -> Mapping[AdFormat, tuple[int, int]]:
     """Return (before, after) for each format that changed greatly while the total did not."""
-    if not comparison.is_level:
+    if not comparison.is_steady:
         return {}
     before = _average_by_format(activity, *comparison.earlier)
     total_before = sum(before.values())
@@ -254,6 +197,63 @@ def measure_difference(activity: Activity, comparison: Comparison) -> float:
     return max((abs(after - before) for before, after in shifts), default=0)
 
 
+def _measure(activity: Activity, first: date, last: date, *, is_over: bool) -> Comparison:
+    """Return the two numbers of a comparison, without deciding on an arrow."""
+    day = min(last, activity.checked_on)
+    earlier_first, earlier_last = earlier = baseline_period(first, last, is_over=is_over)
+
+    ads = None
+    if is_over:
+        ads = activity.average(first, last)
+    is_average = ads is not None
+    if is_average:
+        is_outdated = False
+        may_rise = False
+        is_lower_bound = is_average_minimum(activity, first, day)
+    else:
+        ads = activity.running_on(day)
+        is_outdated = day < first or (last - day).days > CONFIRM_DAYS
+        may_rise = awaits_late_ads(activity, day)
+        is_lower_bound = may_rise or is_average_minimum(activity, day, day)
+
+    before = None
+    if ads is not None and not is_outdated and activity.completeness.covers(earlier_first, day):
+        before = baseline_for(activity, earlier, ads)
+
+    return Comparison(
+        first=first,
+        last=last,
+        day=day,
+        earlier=earlier,
+        ads=ads,
+        is_average=is_average,
+        is_outdated=is_outdated,
+        before=before,
+        is_lower_bound=is_lower_bound,
+        awaits_late_ads=may_rise,
+        is_baseline_lower_bound=activity.is_undercounted(earlier_first, earlier_last),
+    )
+
+
+def _with_arrow(activity: Activity, comparison: Comparison) -> Comparison:
+    """Decide whether a big difference between the two numbers is shown as a rise or a fall."""
+    ads, before = comparison.ads, comparison.before
+    if ads is None or before is None or not comparison.difference:
+        return comparison
+
+    if comparison.difference < 0:
+        # Show no arrow if the fall disappears once removed ads are taken out of the baseline.
+        removed = _fall_due_to_removals(activity, comparison)
+        if _big_change_sign(max(before - removed, 0), ads) >= 0:
+            return replace(comparison, is_fall_by_removal=True)
+        is_provisional = _is_unconfirmed_fall(activity, before, comparison.day)
+        comparison = replace(comparison, is_provisional=is_provisional)
+
+    if comparison.is_average or _do_levels_agree(activity, comparison):
+        return replace(comparison, direction=comparison.difference)
+    return comparison
+
+
 def _big_change_sign(before: float, after: float) -> int:
     """Return 1 for a big rise, -1 for a big fall, and 0 otherwise."""
     if not is_big_difference(rounded(before), rounded(after)):
@@ -261,10 +261,11 @@ def _big_change_sign(before: float, after: float) -> int:
     return 1 if after > before else -1
 
 
-def _lost_by_removal(activity: Activity, comparison: Comparison) -> float:
+def _fall_due_to_removals(activity: Activity, comparison: Comparison) -> float:
     """Return how much of a fall may be due to ads that were removed from the archive.
 
-    If 10 long-running ads were removed halfway through an averaged period, the result is 5.
+    Suppose that 10 long-running ads were removed halfway through an averaged period. They add 10 to
+    the baseline but only 5 to the current number, so they explain a fall of 5.
     """
     earlier_first, earlier_last = comparison.earlier
     removals = activity.removals(earlier_first, comparison.day)
@@ -301,6 +302,7 @@ def _do_levels_agree(activity: Activity, comparison: Comparison) -> bool:
     week_ends = [last_day_with_level]
     if comparison.difference < 0:
         # A fall must also show in a week whose middle is too old for late-listed ads to change it.
+        # For a check on 20 May, that week is 3 to 9 May at the latest.
         confirmed_week_end = activity.checked_on - _CONFIRMATION_TIME + _HALF_WEEK
         week_ends.append(min(last_day_with_level, confirmed_week_end))
 
@@ -314,7 +316,8 @@ def _do_levels_agree(activity: Activity, comparison: Comparison) -> bool:
 
 def _is_unconfirmed_fall(activity: Activity, baseline: float, day: date) -> bool:
     """Return whether the count of a day is low because of ads that ended in the last two weeks."""
-    # Ads that ended two weeks before the check left the count on the fourth day after that.
+    # For a check on 20 May, the end of ads on 6 May is confirmed. They counted until 9 May, so the
+    # cutoff is 10 May. A count that was already low around the cutoff is a confirmed fall.
     ended_on = activity.checked_on - _CONFIRMATION_TIME
     cutoff = ended_on + (LAG_DAYS + 1) * _DAY
     if day <= cutoff:

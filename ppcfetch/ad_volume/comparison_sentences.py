@@ -33,7 +33,7 @@ _FORMAT_CHANGE_TEMPLATES = {
 }
 
 
-class _Remark(NamedTuple):
+class Remark(NamedTuple):
     """A note that keeps a comparison from misleading. Empty if none is needed."""
 
     words: str = ""
@@ -82,31 +82,29 @@ def describe_before(comparison: Comparison) -> str:
     before = comparison.before
     if before is None:
         return ""
-    if comparison.is_before_lower_bound and not rounded(before):
+    if comparison.is_baseline_lower_bound and not rounded(before):
         return ""  # "At least 0" says nothing.
 
     figure = format_ad_count(before)
-    if comparison.is_before_lower_bound:
+    if comparison.is_baseline_lower_bound:
         figure = _("at least {}").format(figure)
     if comparison.is_average:
         return f"{_name_previous_period(comparison)}: {figure}"
 
     if not before:
         if not comparison.ads:
-            return ""
+            return ""  # There were no ads then, and there are none now.
         figure = _("none")
-    if comparison.is_with_start:
-        # The baseline is the count of a single day.
+    if comparison.is_baseline_one_day:
         figure = _("{} on {}").format(figure, format_day(comparison.earlier[0]))
-    elif rounded(before) and not comparison.is_before_lower_bound:
-        # The baseline is an average.
-        figure = _("about {}").format(figure)
+    elif rounded(before) and not comparison.is_baseline_lower_bound:
+        figure = _("about {}").format(figure)  # It is an average, and not yet qualified.
 
     if comparison.direction > 0:
         return _("up from {}").format(figure)
     if comparison.direction < 0:
         return _("down from {}").format(figure)
-    if comparison.is_with_start:
+    if comparison.is_baseline_one_day:
         return figure
     return _("{} before").format(figure)
 
@@ -141,16 +139,16 @@ def describe_formats(activity: Activity, comparison: Comparison) -> str:
     return str(format_list(shifts, locale=LOCALE))
 
 
-def remark_on(activity: Activity, comparison: Comparison, today: date) -> _Remark:
+def remark_on(activity: Activity, comparison: Comparison, today: date) -> Remark:
     """Return the remark for a comparison: why no ads run, else a big removal, else a peak."""
     day = comparison.day
     running = activity.running_on(day)
     if running is None or comparison.is_outdated or not activity.completeness.covers(day, day):
-        return _Remark()
+        return Remark()
 
     if not running or _have_all_just_ended(activity, day):
         if activity.is_undercounted(day, day):
-            return _Remark()  # Rarely shown ads, which the count lacks, may have run.
+            return Remark()  # Rarely shown ads, which the count lacks, may have run.
         return _explain_no_ads(activity, comparison, today)
 
     earlier_first = comparison.earlier[0]
@@ -161,9 +159,9 @@ def remark_on(activity: Activity, comparison: Comparison, today: date) -> _Remar
         return _describe_removals(removals, today)
 
     remark = _explain_peak(activity, comparison, today)
-    if not remark.words and comparison.is_with_start and comparison.before:
-        # The baseline is the count of a single day, which may have been a peak too.
-        remark = _Remark(explain_high_count(activity, earlier_first, today))
+    if not remark.words and comparison.is_baseline_one_day and comparison.before:
+        # The day of the baseline may have been a peak too.
+        remark = Remark(explain_high_count(activity, earlier_first, today))
     is_provisional = comparison.is_provisional and not comparison.is_lower_bound
     return remark._replace(is_provisional=is_provisional)
 
@@ -183,7 +181,7 @@ def explain_high_count(activity: Activity, day: date, today: date) -> str:
     return _describe_replaced(activity, day, today)
 
 
-def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> _Remark:
+def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> Remark:
     """Return a remark on when the last ads ended or were removed, up to the period's end."""
     day = comparison.day
     last_showings = list(activity.ended_between(activity.first_day, day))
@@ -198,11 +196,11 @@ def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> 
             latest_day = max(removals)
             return _describe_removals({latest_day: removals[latest_day]}, today)
     if not last_showings:
-        return _Remark()
+        return Remark()
 
     words = _("none since {}").format(day_in_words(last_shown, today))
     is_provisional = (activity.checked_on - last_shown).days < CONFIRM_DAYS
-    return _Remark(words, is_provisional, none_since=last_shown)
+    return Remark(words, is_provisional, none_since=last_shown)
 
 
 def _is_emptied_by_removal(activity: Activity, last_shown: date, removed: int) -> bool:
@@ -210,35 +208,37 @@ def _is_emptied_by_removal(activity: Activity, last_shown: date, removed: int) -
     running = activity.running_on(last_shown) or 0
     if is_big_difference(running, running - removed):
         return True
-    # The other ads leave the count on the fourth day. What still counts then was removed later.
-    fourth_day = (last_shown - activity.first_day).days + LAG_DAYS + 1
-    return fourth_day < len(activity.totals) and activity.totals[fourth_day] != 0
+    # Ads that ended on `last_shown` leave the count four days later. Any ad that still counts
+    # then must be one that ran on until it was removed.
+    expired_on = last_shown + (LAG_DAYS + 1) * _DAY
+    index = (expired_on - activity.first_day).days
+    return index < len(activity.totals) and activity.totals[index] != 0
 
 
-def _explain_peak(activity: Activity, comparison: Comparison, today: date) -> _Remark:
+def _explain_peak(activity: Activity, comparison: Comparison, today: date) -> Remark:
     """Attribute a final count far above the recent average to replaced or newly started ads."""
     day = comparison.day
     average = comparison.ads
     if not comparison.is_average:
         average = activity.average(day - MONTH * _DAY, day)
     if not _is_peak(activity, day, average):
-        return _Remark()
+        return Remark()
     if replaced := _describe_replaced(activity, day, today):
-        return _Remark(replaced)
+        return Remark(replaced)
 
     # New ads need a remark only if the reader cannot see the rise: either the number is an average,
-    # or it is far above the baseline but has no arrow.
-    is_rise_without_arrow = comparison.difference > 0 and comparison.direction == 0
-    if not comparison.is_average and not is_rise_without_arrow:
-        return _Remark()
+    # or it is far above the baseline without being described as "up from" it.
+    is_unreported_rise = comparison.difference > 0 and comparison.direction == 0
+    if not comparison.is_average and not is_unreported_rise:
+        return Remark()
 
     running = activity.running_on(day) or 0
     began = _began_in_week_until(activity, day)
     new_count = sum(began.values())
     if not is_big_difference(running, max(running - new_count, 0)):
-        return _Remark()
+        return Remark()
     words = _("{} began {}").format(number(new_count), _format_date_range(began, today))
-    return _Remark(words, began=new_count)
+    return Remark(words, began=new_count)
 
 
 def _is_peak(activity: Activity, day: date, average: float | None) -> bool:
@@ -274,9 +274,9 @@ def _trim_outlying_days(ads_by_day: Mapping[date, int]) -> Mapping[date, int]:
     return {day: ads for day, ads in ads_by_day.items() if first <= day <= last}
 
 
-def _describe_removals(removals: Mapping[date, int], today: date) -> _Remark:
+def _describe_removals(removals: Mapping[date, int], today: date) -> Remark:
     total = number(sum(removals.values()))
-    return _Remark(_("{} left the archive {}").format(total, _format_date_range(removals, today)))
+    return Remark(_("{} left the archive {}").format(total, _format_date_range(removals, today)))
 
 
 def _format_date_range(ads_by_day: Mapping[date, int], today: date) -> str:

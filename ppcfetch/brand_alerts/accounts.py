@@ -15,8 +15,8 @@ from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts import accounts as advertiser_accounts
 from ppcfetch.verdicts.names import Likeness
-from ppcfetch.verdicts.rule import Verdict, suggest_verdict
-from ppcfetch.verdicts.store import own_verdicts
+from ppcfetch.verdicts.rule import AdvertiserAccount, Verdict, suggest_verdict
+from ppcfetch.verdicts.store import read_own_verdicts
 
 MAX_OFFERED_ACCOUNTS = 30
 """The form offers this many of the domain's largest advertisers, plus all that are allowed."""
@@ -46,10 +46,8 @@ def read_brand_accounts(
     connection: Connection, domain: DomainName, user_id: int
 ) -> Sequence[BrandAccount]:
     """Return the accounts to offer for a brand's domain, those with the most ads first."""
-    user_verdicts = {
-        account_id: stored[0]
-        for account_id, stored in own_verdicts(connection, domain, user_id).items()
-    }
+    dated_verdicts = read_own_verdicts(connection, domain, user_id)
+    user_verdicts = {account_id: verdict for account_id, (verdict, _time) in dated_verdicts.items()}
     allowed_ids = [
         account_id for account_id, verdict in user_verdicts.items() if verdict is not Verdict.OTHER
     ]
@@ -78,15 +76,6 @@ def read_brand_accounts(
     offered = []
     for account_id, name, ads in rows:
         account = accounts[domain.name, account_id]
-        is_named_like_domain = account.record.likeness is Likeness.SAME
-        # Ticking stores "own" for a likely own account, or for "somebody else" who is named like
-        # the domain. Any other advertiser becomes a partner.
-        likely_verdict = account.verdict or suggest_verdict(account.record, 0)
-        if_allowed = Verdict.PARTNER
-        if likely_verdict is Verdict.OWN or (
-            likely_verdict is Verdict.OTHER and is_named_like_domain
-        ):
-            if_allowed = Verdict.OWN
         offered.append(
             BrandAccount(
                 advertiser_id=account_id,
@@ -94,7 +83,19 @@ def read_brand_accounts(
                 ads=ads,
                 verdict=user_verdicts.get(account_id),
                 seen_as=account.verdict,
-                if_allowed=if_allowed,
+                if_allowed=_verdict_if_allowed(account),
             )
         )
     return offered
+
+
+def _verdict_if_allowed(account: AdvertiserAccount) -> Verdict:
+    """Return whether an account that the user ticks is stored as the brand's own or a partner."""
+    likely_verdict = account.verdict or suggest_verdict(account.record, other_domains=0)
+    if likely_verdict is Verdict.OWN:
+        return Verdict.OWN
+    # An account that is named like the domain is either an impostor or the brand itself. By ticking
+    # it, the user rules out an impostor.
+    if likely_verdict is Verdict.OTHER and account.record.likeness is Likeness.SAME:
+        return Verdict.OWN
+    return Verdict.PARTNER

@@ -90,8 +90,11 @@ def _update_alert(
     hits = [hit for hit in hits if hit.word in current_words]
 
     _correct_hits(connection, alert.id, reread_ads, hits)
-    _record_hits(connection, alert, [hit for hit in hits if hit.may_be_news])
-    _record_hits(connection, alert, [hit for hit in hits if not hit.may_be_news], is_quiet=True)
+    # A queued ad may be news unless it is quiet.
+    news_hits = [hit for hit in hits if hit.may_be_news]
+    quiet_hits = [hit for hit in hits if not hit.may_be_news]
+    _record_hits(connection, alert, news_hits)
+    _record_hits(connection, alert, quiet_hits, is_quiet=True)
 
 
 def _dequeue_ads(connection: Connection, batch_size: int) -> Sequence[Row[Any]]:
@@ -228,6 +231,7 @@ def _correct_hits(
             _withdraw_hit(connection, alert_id, advertiser, creative)
             has_withdrawn = True
     if has_withdrawn:
+        # An advertiser that has lost its last hit may need no more regular checks.
         plan_checks(connection, alert_id)
 
 
@@ -250,6 +254,7 @@ def _withdraw_hit(connection: Connection, alert_id: int, advertiser: str, creati
         )
     """
     run_sql(connection, clear_said_at)
+    # Reports that have already said that the advertiser uses the brand must show a correction.
     note_revised_claim = t"""
         SELECT note_revised_claim(domain, 'use:' || target)
         FROM brand_alerts JOIN brand_findings ON alert_id = id
@@ -267,7 +272,10 @@ def _withdraw_hit(connection: Connection, alert_id: int, advertiser: str, creati
 def _record_hits(
     connection: Connection, alert: Row[Any], hits: Sequence[Hit], *, is_quiet: bool = False
 ) -> None:
-    """Store hits. Needs the alert's lock, which notifications also take so as to miss no hit."""
+    """Store hits. Needs the alert's lock, which notifications also take so as to miss no hit.
+
+    A hit's `may_be_news` is about its ad. `is_quiet` also keeps a new advertiser out of the news.
+    """
     if not hits:
         return
     now = read_now(connection)
@@ -287,7 +295,7 @@ def _record_hits(
             ON CONFLICT (alert_id, target) DO UPDATE SET said_at = excluded.said_at
         """
         run_sql(connection, add_advertisers)
-        plan_checks(connection, alert.id)
+        plan_checks(connection, alert.id)  # Schedules regular checks of the new advertisers.
         tracked.update(added)
 
     first_hits: dict[_AdKey, Hit] = {}

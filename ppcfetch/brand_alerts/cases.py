@@ -50,13 +50,13 @@ class Case:
     suspect: DomainName
     name: str
     review: Review
-    named: str | None
+    word_in_name: str | None
     """The brand word in the suspect's name, if any."""
     findings: Sequence[DomainName]
     """What a review of the case applies to: the suspect, and the look-alikes that it pays for."""
     ads: Sequence[str] = ()
     """The IDs of an advertiser's ads in the case, the most recently shown first."""
-    with_word: int = 0
+    ads_with_word: int = 0
     """How many of `ads` contain a brand word. The others only lead to a look-alike."""
     checked_at: datetime | None = None
     is_political: bool = False
@@ -156,15 +156,10 @@ def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: 
         word_in_name = own_finding.named
         review = reviews[suspect.name]
     else:
-        # The suspect only advertises look-alike domains. Without a verdict, it takes their review.
+        # The suspect is no finding itself, and only advertises look-alike domains.
         name = profile.name
         word_in_name = None
-        if profile.verdict:
-            review = Review(profile.verdict)
-        elif uncleared:
-            review = reviews[uncleared[0]]
-        else:
-            review = next(iter(reviews.values()))
+        review = _inherited_review(profile.verdict, list(reviews.values()))
 
     # While the suspect is not cleared, omit its domains that the user has cleared: an agency may
     # also work for an innocent company of the same name.
@@ -181,13 +176,23 @@ def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: 
         suspect=suspect,
         name=sanitise_text(name) or suspect.unicode,
         review=review,
-        named=word_in_name,
+        word_in_name=word_in_name,
         findings=findings,
         ads=[row.creative_id for row in ads],
-        with_word=sum(row.has_word for row in ads),
+        ads_with_word=sum(row.has_word for row in ads),
         checked_at=profile.checked_at,
         is_political=profile.is_political,
     )
+
+
+def _inherited_review(verdict: str | None, look_alike_reviews: Sequence[Review]) -> Review:
+    """Return an advertiser's verdict, else a look-alike's review, preferring an uncleared one."""
+    if verdict:
+        return Review(verdict)
+    for review in look_alike_reviews:
+        if review in _UNCLEARED:
+            return review
+    return look_alike_reviews[0]
 
 
 def _select_profile(
@@ -240,6 +245,7 @@ def read_exhibits(connection: Connection, case: Case, ads: Sequence[str]) -> Seq
         FROM unnest(CAST({list(ads)} AS text[])) WITH ORDINALITY AS wanted (id, place)
         CROSS JOIN LATERAL (
             SELECT * FROM ads WHERE advertiser_id = {case.suspect.name} AND creative_id = wanted.id
+            -- False sorts first, so the advertiser's own copy comes last.
             ORDER BY domain = {case.suspect.name}, last_fetch_id DESC LIMIT 1
         ) selected
         LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id

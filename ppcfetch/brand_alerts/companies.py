@@ -30,8 +30,8 @@ class Suspect:
     target: str
     """The advertiser's ID, or the look-alike domain."""
     company: str
-    """The advertiser's ID, or the domain itself if none of its advertisers is a finding with the
-    same review."""
+    """The ID of the advertiser. For a look-alike domain, that is its largest advertiser among the
+    findings with the same review. If it has none, the domain is a company of its own."""
     brand_ads: int
     """The number of its ads that contain a brand word."""
     has_ads: bool
@@ -71,10 +71,10 @@ def _select_suspects(
     suspects_query = t"""
         WITH finding AS MATERIALIZED (
             -- OFFSET 0 forces Postgres to collect the findings alert by alert.
-            SELECT found.*, brand.domain AS brand
+            SELECT of_alert.*, brand.domain AS brand
             FROM brand_alerts brand CROSS JOIN LATERAL (
                 SELECT * FROM ({FINDINGS}) findings WHERE alert_id = brand.id OFFSET 0
-            ) found
+            ) of_alert
             WHERE brand.id = ANY(ARRAY({user_alerts_sql(user_id)}))
                 AND brand.id = coalesce({alert_id}, brand.id)
                 AND review = {review.value}

@@ -72,7 +72,7 @@ class Finding:
     """The advertiser's ID, or the look-alike domain."""
     name: str
     review: Review
-    named: str | None
+    word_in_name: str | None
     """The brand word in its name, if the ad archive's name search has found it."""
     found_at: datetime
     ads: int
@@ -100,8 +100,11 @@ UNCLEARED_SQL = t"('unknown', 'other')"
 
 # An unreviewed domain inherits the review of its advertisers, once all of them are reviewed.
 _REVIEW_FROM_ADVERTISERS_SQL = t"""
--- If the reviews differ, 'other' must win. It is the first of them in the alphabet.
-SELECT CASE WHEN bool_and(review <> 'unknown') THEN min(review) END
+SELECT CASE
+    WHEN bool_or(review = 'unknown') THEN NULL
+    WHEN bool_or(review = 'other') THEN 'other'
+    ELSE min(review)  -- All of them clear the domain, so any will do.
+END
 FROM (
     SELECT coalesce(
         {own_verdict_sql(t"alert.domain", t"paying.advertiser_id", t"alert.user_id")},
@@ -133,7 +136,7 @@ SELECT alert_id, target, suspect.found_at, said_at, check_every,
     coalesce(
         -- A verdict by the owner of the alert, or by their team, outranks all other reviews.
         {own_verdict_sql(t"alert.domain", t"suspect.target", t"alert.user_id")},
-        suspect.review,
+        suspect.review,  -- The review that the user gave to this finding.
         ({_REVIEW_FROM_ADVERTISERS_SQL}),
         ({_REVIEW_FROM_LOOK_ALIKE_SQL}),
         'unknown'
@@ -291,7 +294,7 @@ def _finding_from_row(row: Row[Any]) -> Finding:
         target=DomainName(row.target),
         name=finding_name(row),
         review=Review(row.review),
-        named=row.named,
+        word_in_name=row.named,
         found_at=row.found_at,
         ads=row.ads,
         quotes=[AdExcerpt(*fields) for fields in row.quotes],

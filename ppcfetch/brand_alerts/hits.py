@@ -42,6 +42,7 @@ def upsert_hits(
     connection: Connection, alert_id: int, hits: Sequence[Hit], *, saved_at: datetime, now: datetime
 ) -> bool:
     """Store hits, and return whether any is news. The alert got its words at `saved_at`."""
+    # In the three conditions for news, `hit` is a row of the statement below.
     was_reworded = t"hit.reworded_at > greatest({saved_at}, {now} - {RECENT_PERIOD:literal})"
     has_resumed = t"""EXISTS (
         SELECT FROM resumed_ads
@@ -74,8 +75,13 @@ def upsert_hits(
 
 
 def _is_new_ad_sql(alert_id: int, saved_at: datetime, now: datetime) -> Template:
-    """Return a query for whether the ad of the row `hit` is new, by the rule of `events.checks`."""
-    # The ad began at most a week before both the saving of the words and the previous check.
+    """Return a query for whether the ad of the row `hit` is new, by the rule of `events.checks`.
+
+    The conditions use three rows: the ad (`ads`), the check that first found it (`first_check`),
+    and the last complete check before that (`previous_check`).
+    """
+    # We have looked for such ads since the words were saved, or since the previous check if that is
+    # later. The ad is new if it began after that time, or at most a week before it.
     began_recently = t"""
         coalesce(ads.first_shown, ads.last_shown, {now}) + {RECENT_PERIOD:literal}
             > greatest({saved_at}, coalesce(previous_check.ended_at, first_check.ended_at))
@@ -104,7 +110,7 @@ def _is_new_ad_sql(alert_id: int, saved_at: datetime, now: datetime) -> Template
         )
     """
     return t"""
-        SELECT first_check.ended_at > {now} - {ACTIVE_PERIOD:literal}
+        SELECT first_check.ended_at > {now} - {ACTIVE_PERIOD:literal}  -- It was found recently.
             AND ({began_recently} OR ({was_listed_late}))
         FROM (
             -- An ad can be stored under several domains. This is the copy that was found first.
@@ -113,11 +119,10 @@ def _is_new_ad_sql(alert_id: int, saved_at: datetime, now: datetime) -> Template
             ORDER BY first_fetch_id
             LIMIT 1
         ) ads, LATERAL (
-            -- The check that first found the ad.
+            -- `max` makes this and the next subquery return a row of NULL if they find no check.
             SELECT max(coalesce(finished_at, {now})) AS ended_at FROM fetches
             WHERE id = ads.first_fetch_id
         ) first_check, LATERAL (
-            -- The last complete check before it. Without one, ended_at is NULL.
             SELECT max(finished_at) AS ended_at FROM complete_checks
             WHERE domain = ads.domain AND id < ads.first_fetch_id
         ) previous_check

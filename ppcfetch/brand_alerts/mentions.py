@@ -66,44 +66,49 @@ def read_mentions(
     span: EventFilter,
     list_id: int | None = None,
     *,
-    with_alerted: bool = True,
-    by_quote: bool = False,
+    omit_alerted_ads: bool = False,
 ) -> Sequence[Mention]:
-    """Return the mentions in all lists that a user edits, or only in `list_id`.
+    """Return one mention per client and rival, in all lists that a user edits or in `list_id`.
 
-    Args:
-        span: selects ads by the days shown. A limit on position or time found selects only news.
-        with_alerted: whether to include ads that the user's brand alerts report.
-        by_quote: return one mention per distinct text, for a report's author to choose from.
-            Otherwise a client whose name is a common word has no mentions.
+    `span` selects ads by the days shown. If it limits the position or the time found, it selects
+    only news. `omit_alerted_ads` leaves out the ads that the user's brand alerts report.
+    A client whose name is a common word has no mentions.
     """
     rows_in_span = _select_mentions(connection, user_id, list_id, span)
     rows = list(rows_in_span)
-    if not with_alerted:
+    if omit_alerted_ads:
         rows = [row for row in rows if not row.is_reported_by_alert]
-
-    if rows and not by_quote:
-        # Whether a name is a common word is judged by all mentions, not just by the news.
-        sample = rows_in_span
-        if _selects_only_news(span):
-            sample = _select_mentions(connection, user_id, list_id, EventFilter())
-        client_names = {row.word for row in rows}
-        common_words = {name for name in client_names if _is_common_word(name, sample)}
-        rows = [row for row in rows if row.word not in common_words]
-
     if not rows:
         return []
-    return _group_into_mentions(connection, rows, user_id, by_quote=by_quote)
+
+    # Whether a name is a common word is judged by all mentions, not just by the news.
+    sample = rows_in_span
+    if _selects_only_news(span):
+        sample = _select_mentions(connection, user_id, list_id, EventFilter())
+    client_names = {row.client_name for row in rows}
+    common_words = {name for name in client_names if _is_common_word(name, sample)}
+    rows = [row for row in rows if row.client_name not in common_words]
+    return _group_into_mentions(connection, rows, user_id, by_quote=False)
+
+
+def read_mentions_by_quote(
+    connection: Connection, user_id: int, span: EventFilter, list_id: int | None
+) -> Sequence[Mention]:
+    """Return one mention per distinct text, even of a common word, for a report's author."""
+    rows = _select_mentions(connection, user_id, list_id, span)
+    return _group_into_mentions(connection, rows, user_id, by_quote=True)
 
 
 def _group_into_mentions(
     connection: Connection, rows: Sequence[Row[Any]], user_id: int, *, by_quote: bool
 ) -> list[Mention]:
     """Group the rivals' own ads by client and rival, and with `by_quote` also by text."""
+    if not rows:
+        return []
     account_keys = {(row.rival, row.advertiser_id) for row in rows}
     rival_accounts = read_own_accounts(connection, account_keys, user_id)
     groups = defaultdict(list)
-    for row in _without_allowed(connection, rows, user_id):
+    for row in _without_clients_accounts(connection, rows, user_id):
         if (row.rival, row.advertiser_id) not in rival_accounts:
             continue
         ad_text = _current_text(row)
@@ -126,9 +131,10 @@ def _select_mentions(
     connection: Connection, user_id: int, list_id: int | None, span: EventFilter
 ) -> Sequence[Row[Any]]:
     """Return one row per stored mention (client, ad and phrase), with the ad's days and texts."""
-    # If the advertiser's mentions were news before the client's brand alert found its first ad
-    # (at `said_at`), they remain the news, and the alert reports only new ads.
-    precedes_alert = t"""EXISTS (
+    # A brand alert for the client may find the same ads, which must not be reported twice. If the
+    # list had news of the advertiser before the alert found its first ad (`said_at`), the alert
+    # reports only new ads. In the conditions, `mention` and `alert` are rows of the final query.
+    was_list_first = t"""EXISTS (
         SELECT FROM brand_findings
         JOIN mentions earlier ON earlier.advertiser_id = brand_findings.target
         WHERE brand_findings.alert_id = alert.id AND brand_findings.target = mention.advertiser_id
@@ -141,6 +147,7 @@ def _select_mentions(
             AND brand_ads.creative_id = mention.creative_id
             AND (brand_ads.is_new OR NOT precedes_alert)
     )"""
+    # The user has told the alert that the rival or its advertiser is no concern.
     is_cleared_in_alert = t"""EXISTS (
         SELECT FROM brand_findings
         WHERE alert_id = alert.id AND target IN (mention.rival, mention.advertiser_id)
@@ -151,12 +158,13 @@ def _select_mentions(
             = (mention.rival, mention.advertiser_id, mention.creative_id)
     """
     mentions_query = t"""
-        SELECT client, rival, advertiser_id, creative_id, checksum, word, found_at, position,
-            content.*, shown.*, precedes_alert, {is_reported_by_alert} AS is_reported_by_alert
+        SELECT client, rival, advertiser_id, creative_id, checksum, found_at, position,
+            word AS client_name, content.*, shown.*, precedes_alert,
+            {is_reported_by_alert} AS is_reported_by_alert
         FROM ({visible_mentions(user_id, list_id)}) mention
         LEFT JOIN brand_alerts alert
             ON alert.domain = mention.client AND alert.id IN ({user_alerts_sql(user_id)})
-        CROSS JOIN LATERAL (SELECT {precedes_alert} AS precedes_alert) order_of_finding
+        CROSS JOIN LATERAL (SELECT {was_list_first} AS precedes_alert) order_of_finding
         CROSS JOIN LATERAL (
             SELECT {archive_day_sql(t"first_shown")} AS first_day,
                 {archive_day_sql(t"last_shown")} AS last_day
@@ -206,22 +214,28 @@ def read_ads_with_quote(
     """
     all_rows = _select_mentions(connection, user_id, list_id, EventFilter())
     pair_rows = [row for row in all_rows if (row.client, row.rival) == pair]
-    rows = [row for row in pair_rows if row.checksum in phrases_with(row.word, [quote])]
-    if not rows and "…" in quote:
-        # The excerpt of a long text may have only a part of the phrase, so no checksum matches.
-        # Take the ads that have lost their phrase, or else all ads of the pair.
-        rows = [row for row in pair_rows if not _current_text(row)]
-        if not rows:
-            rows = pair_rows
+    rows = _rows_with_quote(pair_rows, quote)
 
     account_keys = {(row.rival, row.advertiser_id) for row in rows}
     verdicts, _owners = read_verdicts_and_owners(connection, account_keys, user_id)
     correction_times = {}
-    for row in _without_allowed(connection, rows, user_id):
+    for row in _without_clients_accounts(connection, rows, user_id):
         verdict = verdicts.get((row.rival, row.advertiser_id))
-        if verdict is None or verdict == Verdict.OWN:
+        may_be_rivals_account = verdict is None or verdict == Verdict.OWN
+        if may_be_rivals_account:
             correction_times[row.creative_id] = _read_correction_time(connection, row)
     return correction_times
+
+
+def _rows_with_quote(rows: list[Row[Any]], quote: str) -> list[Row[Any]]:
+    """Return the rows of `_select_mentions` from which a quote may have been taken."""
+    matching = [row for row in rows if row.checksum in phrases_with(row.client_name, [quote])]
+    if matching or "…" not in quote:
+        return matching
+    # The excerpt of a long text may have only a part of the phrase, so that no checksum matches.
+    # Take the ads that have lost their phrase, or else all ads.
+    without_phrase = [row for row in rows if not _current_text(row)]
+    return without_phrase or rows
 
 
 def _read_correction_time(connection: Connection, mention: Row[Any]) -> datetime | None:
@@ -240,13 +254,13 @@ def _read_correction_time(connection: Connection, mention: Row[Any]) -> datetime
     ad = run_sql(connection, correction_query).one_or_none()
     if ad is None:
         return None
-    if mention.checksum in phrases_with(mention.word, [*mention.texts, *ad.earlier_texts]):
+    if mention.checksum in phrases_with(mention.client_name, [*mention.texts, *ad.earlier_texts]):
         return None
     revised_at: datetime = ad.revised_at
     return revised_at
 
 
-def _without_allowed(
+def _without_clients_accounts(
     connection: Connection, rows: Sequence[Row[Any]], user_id: int
 ) -> list[Row[Any]]:
     """Drop the mentions whose advertiser is the client's own account or its partner."""
@@ -280,7 +294,7 @@ def _is_common_word(name: str, rows: Sequence[Row[Any]]) -> bool:
     any_case = re.compile(rf"\b{re.escape(name)}\b", re.IGNORECASE)
     texts: set[str] = set()
     for row in rows:
-        if row.word == name:
+        if row.client_name == name:
             texts.update(ad_text for ad_text in row.texts if any_case.search(ad_text))
 
     within_sentence = re.compile(rf"\s{re.escape(lower_name)}\s")
@@ -311,7 +325,7 @@ def _excerpt(ad_text: str, name: str) -> str:
 
 def _current_text(row: Row[Any]) -> str:
     """Return the ad's text that contains the mention's phrase, or "" if the phrase is gone."""
-    return phrases_with(row.word, row.texts).get(row.checksum, "")
+    return phrases_with(row.client_name, row.texts).get(row.checksum, "")
 
 
 def _build_mention(rows: Sequence[Row[Any]], rival_name: str) -> Mention:
@@ -325,13 +339,13 @@ def _build_mention(rows: Sequence[Row[Any]], rival_name: str) -> Mention:
     ad = rows[0]
     ad_text = _current_text(ad)
     from_picture = ad.source == "picture" or ad_text == ad.picture_text
-    excerpt = _excerpt(" ".join(ad_text.split()), ad.word)
+    excerpt = _excerpt(" ".join(ad_text.split()), ad.client_name)
     return Mention(
         client=DomainName(ad.client),
         rival=DomainName(ad.rival),
         name=rival_name,
         advertiser_id=ad.advertiser_id,
-        quote=AdExcerpt(ad.creative_id, ad.word, excerpt, from_picture),
+        quote=AdExcerpt(ad.creative_id, ad.client_name, excerpt, from_picture),
         ads=len({row.creative_id for row in rows}),
         since=min(start_days, default=None),
         found_at=max(row.found_at for row in rows),

@@ -73,7 +73,7 @@ class BrandNews:
 
     @property
     def quotation(self) -> str:
-        """The text of a rival's ad. Empty for an alert's suspect, which is quoted for review."""
+        """The text of a rival's ad. Empty for an alert's suspect, even if that has a `quote`."""
         if self.rival and self.quote:
             return self.quote.text
         return ""
@@ -106,7 +106,7 @@ def read_mention_events(
     connection: Connection, user_id: int, span: EventFilter, list_id: int | None = None
 ) -> list[Event]:
     """Return an event per rival whose ads name a list's client, omitting ads that alerts report."""
-    mentions = read_mentions(connection, user_id, span, list_id, with_alerted=False)
+    mentions = read_mentions(connection, user_id, span, list_id, omit_alerted_ads=True)
     return [_mention_event(mention) for mention in mentions]
 
 
@@ -124,7 +124,8 @@ def read_alert_events(
     if spans:
         rows = select_news(connection, spans)
 
-    # A span without limits introduces an alert to a new subscription, which has had no mentions.
+    # A span without limits is the first message of a new subscription. Its reader has not been
+    # told of any mention yet, so nothing is a repetition.
     is_introduction = _ALL_TIME in spans.values()
     if not is_introduction:
         rows = _without_reported_mentions(connection, rows, user_id, list_id)

@@ -3,6 +3,9 @@
 A row is about one *suspect*: an advertiser or a look-alike domain that uses a brand word. A suspect
 that the user has cleared has no rows. In `brand_findings`, `target` identifies the suspect, `named`
 is the brand word in its name, and `said_at` is when its first ad with a brand word was found.
+
+A *span* is the part of the news to read, limited by time or by *position* (a serial number). An ad
+in `brand_ads` has `is_new` if it is news; `brand_alerts.hits` decides that.
 """
 
 from collections.abc import Mapping, Sequence
@@ -32,38 +35,41 @@ ORDER BY ads.first_fetch_id
 LIMIT 1
 """
 
-# Sums up rows of `brand_ads`, as the fields of `BrandNews` with the same names.
+# Sums up rows of `brand_ads`, as the fields of `BrandNews` with the same names. `ads` includes
+# `new_ads`, which includes `started_ads`.
 _AD_TOTALS_SQL = t"""
 count(creative_id) AS ads,
 count(*) FILTER (WHERE is_new) AS new_ads,
 count(*) FILTER (WHERE is_new AND ({_HAS_JUST_STARTED_SQL})) AS started_ads,
--- The best quote is news, and is exact text rather than OCR.
+-- Quote one ad. Prefer an ad that is news, and then exact text to OCR.
 (array_agg({QUOTE_SQL} ORDER BY is_new DESC, from_picture, creative_id))[1] AS quote
 """
 
 
 def select_news(connection: Connection, spans: Mapping[int, EventFilter]) -> Sequence[Row[Any]]:
     """Return one row per alert and suspect with news. `spans` has a filter for each alert ID."""
+    # One row per suspect that was found in the span, or had an ad found in it.
+    touched_suspects = t"""
+        SELECT span.*, target, bool_or(is_suspect) AS is_suspect_found_in_span,
+            max(position) AS position, max(found_at) AS known_at
+        FROM ({_spans_sql(spans)}) span
+        CROSS JOIN LATERAL (
+            SELECT target, position, found_at, true AS is_suspect FROM brand_findings
+            WHERE alert_id = span.alert_id
+            UNION ALL
+            SELECT advertiser_id, position, found_at, false FROM brand_ads
+            WHERE alert_id = span.alert_id
+        ) discovery
+        WHERE discovery.position > span.after_position AND discovery.position <= span.last_position
+            AND discovery.found_at > span.after_time AND discovery.found_at <= span.last_time
+        GROUP BY span.alert_id, span.after_position, span.last_position,
+            span.after_time, span.last_time, target
+    """
     news_query = t"""
-        WITH span AS ({_spans_sql(spans)}),
-        touched AS MATERIALIZED (
-            -- One row per suspect that was found in the span, or had an ad found in it.
-            SELECT span.*, target, bool_or(is_finding) AS is_newly_found,
-                max(position) AS position, max(found_at) AS known_at
-            FROM span
-            CROSS JOIN LATERAL (
-                SELECT target, position, found_at, true AS is_finding FROM brand_findings
-                WHERE alert_id = span.alert_id
-                UNION ALL
-                SELECT advertiser_id, position, found_at, false FROM brand_ads
-                WHERE alert_id = span.alert_id
-            ) discovery
-            WHERE discovery.position > span.after AND discovery.position <= span.until
-                AND discovery.found_at > span.since AND discovery.found_at <= span.before
-            GROUP BY span.alert_id, span.after, span.until, span.since, span.before, target
-        )
+        WITH touched AS MATERIALIZED ({touched_suspects})
         SELECT brand.domain, finding.*, totals.*, touched.position, touched.known_at,
-            (first_ad.is_in_span OR touched.is_newly_found) AS is_first
+            -- Whether this is the first news of the suspect, or of its ads.
+            (first_ad.is_in_span OR touched.is_suspect_found_in_span) AS is_first
         FROM touched
         JOIN brand_alerts brand ON brand.id = touched.alert_id
         CROSS JOIN LATERAL (
@@ -72,9 +78,10 @@ def select_news(connection: Connection, spans: Mapping[int, EventFilter]) -> Seq
             OFFSET 0  -- Makes Postgres compute the review only for the touched suspects.
         ) finding
         CROSS JOIN LATERAL (
-            SELECT finding.said_at > touched.since AND NOT EXISTS (
+            -- Whether none of the suspect's ads was found before the span.
+            SELECT finding.said_at > touched.after_time AND NOT EXISTS (
                 SELECT FROM brand_ads
-                WHERE {IS_AD_OF_FINDING_SQL} AND brand_ads.position <= touched.after
+                WHERE {IS_AD_OF_FINDING_SQL} AND brand_ads.position <= touched.after_position
             ) AS is_in_span
         ) first_ad
         CROSS JOIN LATERAL (
@@ -83,38 +90,42 @@ def select_news(connection: Connection, spans: Mapping[int, EventFilter]) -> Seq
             WHERE {IS_AD_OF_FINDING_SQL}
                 -- The first report counts all ads. Later reports count only the ads that are news.
                 AND (brand_ads.is_new OR first_ad.is_in_span)
-                AND brand_ads.position > touched.after AND brand_ads.position <= touched.until
-                AND brand_ads.found_at > touched.since AND brand_ads.found_at <= touched.before
+                AND brand_ads.position > touched.after_position
+                AND brand_ads.position <= touched.last_position
+                AND brand_ads.found_at > touched.after_time
+                AND brand_ads.found_at <= touched.last_time
         ) totals
         WHERE finding.review IN {UNCLEARED_SQL}
             -- Without ads to report, only a new suspect with a brand word in its name is news.
-            AND (totals.ads > 0 OR (finding.named IS NOT NULL AND touched.is_newly_found))
+            AND (totals.ads > 0 OR (finding.named IS NOT NULL AND touched.is_suspect_found_in_span))
         ORDER BY totals.new_ads DESC, totals.ads DESC, brand.domain, finding.target
     """
     return run_sql(connection, news_query, plan_once=True).all()
 
 
 def _spans_sql(spans: Mapping[int, EventFilter]) -> Template:
-    """Return a query with a row per alert: positions (after, until] and times (since, before]."""
+    """Return a query with a row per alert, in which every limit of its span is filled in."""
     alert_ids = list(spans)
-    after = [span.after for span in spans.values()]
-    until = [span.until for span in spans.values()]
-    since = [_start_time(span) for span in spans.values()]
-    before = [_end_time(span) for span in spans.values()]
+    after_positions = [span.after for span in spans.values()]
+    last_positions = [span.until for span in spans.values()]
+    after_times = [_start_time(span) for span in spans.values()]
+    last_times = [_end_time(span) for span in spans.values()]
     return t"""
         SELECT alert_id,
-            coalesce(after, 0) AS after,
-            coalesce(until, last_position()) AS until,
-            -- A suspect that was added silently, by corrected OCR, has the epoch as its said_at.
-            -- Only a span with no start at all, in time or position, reaches back that far.
+            coalesce(after_position, 0) AS after_position,
+            coalesce(last_position, last_position()) AS last_position,
+            -- A suspect that was found only by correcting OCR is not news, so its `said_at` is set
+            -- to the epoch (1970). Only a span with no start at all includes that time.
             coalesce(
-                since, CASE WHEN after IS NULL THEN timestamptz '-infinity' ELSE 'epoch' END
-            ) AS since,
-            coalesce(before, 'infinity') AS before
+                after_time,
+                CASE WHEN after_position IS NULL THEN timestamptz '-infinity' ELSE 'epoch' END
+            ) AS after_time,
+            coalesce(last_time, 'infinity') AS last_time
         FROM unnest(
-            CAST({alert_ids} AS bigint[]), CAST({after} AS bigint[]), CAST({until} AS bigint[]),
-            CAST({since} AS timestamptz[]), CAST({before} AS timestamptz[])
-        ) AS limits (alert_id, after, until, since, before)
+            CAST({alert_ids} AS bigint[]),
+            CAST({after_positions} AS bigint[]), CAST({last_positions} AS bigint[]),
+            CAST({after_times} AS timestamptz[]), CAST({last_times} AS timestamptz[])
+        ) AS limits (alert_id, after_position, last_position, after_time, last_time)
     """
 
 
@@ -146,7 +157,8 @@ def select_feed(
                 totals.*, dense_rank() OVER (ORDER BY totals.found_at DESC, brand.domain) AS entry
             FROM brand_alerts brand
             CROSS JOIN LATERAL (
-                SELECT * FROM ({FINDINGS}) findings WHERE alert_id = brand.id OFFSET 0
+                SELECT * FROM ({FINDINGS}) findings WHERE alert_id = brand.id
+                OFFSET 0  -- Makes Postgres collect the findings alert by alert.
             ) finding
             CROSS JOIN LATERAL (
                 -- The ads that are news, and the first ads that were found for the suspect.

@@ -5,6 +5,9 @@ launch or a stop. The check only queues this work, so that ending costs the same
 ads. A worker's periodic maintenance then calls `count_queued`. The whole year is counted again,
 since ads that Google lists late or removes change the past too.
 
+A *full* check reads a domain's whole year of ads, and other checks read only the recent ones. A
+check is *trusted* unless it found suspiciously few ads (`is_doubted`).
+
 A check that could not read all ads leaves a *gap*; see `ppcfetch.checks.lifecycle.gaps`. Missing
 ads look like a cutback, and their later arrival like a launch, so gaps limit what is reported.
 
@@ -24,7 +27,7 @@ from ppcfetch.ad_volume.store import read_activity, store_activity
 from ppcfetch.ad_volume.thresholds import HORIZON, LAG_DAYS
 from ppcfetch.checks.lifecycle.gaps import ALL_RUNNING_READ_AT_SQL, Gaps
 from ppcfetch.days import archive_day
-from ppcfetch.events.day_queue import QueuedDays, process_day_queue, take_step
+from ppcfetch.events.day_queue import Progress, QueuedDays, process_day_queue, take_step
 from ppcfetch.events.volume_changes import CountedCheck, write_volume_changes
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -49,14 +52,14 @@ class _LastCheck(NamedTuple):
     """The day of the domain's first complete check."""
     all_running_read_at: datetime | None
     """The time of the last trusted check that has read all running ads."""
-    may_be_cut: bool
-    """Whether the archive's listing is in doubt only because it may have ended early."""
+    lacks_only_oldest_ads: bool
+    """Whether the only doubt is that the archive's listing may have ended before the oldest ads."""
     has_earlier_rules: bool
     """Whether the previous count used an earlier version of the rules."""
     follows_full_check: bool
     """Whether a full check has ended since the previous count."""
     previous_full_check_id: int
-    """The last flawless full check before the latest full check, or 0 if there is none."""
+    """The last trusted full check without gaps before the latest full check, or 0 if none."""
 
 
 def count_queued(engine: Engine, length: timedelta) -> int:
@@ -142,7 +145,7 @@ def _read_last_check(connection: Connection, domain: str) -> _LastCheck | None:
     # `domains.walked_in` is the ID of the latest full check.
     select_check = t"""
         SELECT complete_checks.id, complete_checks.checked_at, complete_checks.finished_at,
-            stays_short, gap_before, gap_after,
+            stays_short, gap_before, gap_after,  -- The fields of `Gaps`.
             (
                 SELECT min(day)
                 FROM events
@@ -150,7 +153,7 @@ def _read_last_check(connection: Connection, domain: str) -> _LastCheck | None:
             ) AS tracked_from,
             (domain_activity.rules < {COUNTING_RULES:literal}) IS true AS has_earlier_rules,
             {ALL_RUNNING_READ_AT_SQL} AS all_running_read_at,
-            (stays_short AND may_be_cut_since IS NOT NULL) AS may_be_cut,
+            (stays_short AND may_be_cut_since IS NOT NULL) AS lacks_only_oldest_ads,
             (walked_in > domain_activity.fetch_id) IS true AS follows_full_check,
             (
                 SELECT coalesce(max(id), 0)
@@ -175,7 +178,7 @@ def _read_last_check(connection: Connection, domain: str) -> _LastCheck | None:
         gaps=Gaps(row.stays_short, row.gap_before, row.gap_after),
         tracked_from=row.tracked_from,
         all_running_read_at=row.all_running_read_at,
-        may_be_cut=row.may_be_cut,
+        lacks_only_oldest_ads=row.lacks_only_oldest_ads,
         has_earlier_rules=row.has_earlier_rules,
         follows_full_check=row.follows_full_check,
         previous_full_check_id=row.previous_full_check_id,
@@ -187,8 +190,7 @@ def _count_and_store(
 ) -> None:
     today = archive_day(last_check.checked_at)
     tracked_from = last_check.tracked_from or today
-    gaps = last_check.gaps
-    completeness = _complete_days(gaps, last_check.all_running_read_at)
+    completeness = _complete_days(last_check.gaps, last_check.all_running_read_at)
 
     # Find the last day on which we looked for volume changes. That can be earlier than the previous
     # count, because we do not look while running ads are missing.
@@ -211,22 +213,8 @@ def _count_and_store(
         tracked_from=tracked_from,
         completeness=completeness,
     )
-    if gaps.gap_after:
+    if last_check.gaps.gap_after:
         return  # The missing running ads could turn a steady shop into a launch or a cutback.
-
-    complete_from = completeness.first_day
-    finished_on = archive_day(last_check.finished_at)
-    if last_examined_on is None and finished_on > today:
-        # While the check was delayed, the archive has dropped the oldest ads of its year.
-        complete_from = max(complete_from, finished_on - timedelta(days=HORIZON))
-
-    # Ads that earlier checks missed may contradict the volume changes that those checks reported.
-    may_have_found_missed_ads = (
-        last_check.follows_full_check or previous_completeness.is_lower_bound
-    )
-    reviews_from_id = None
-    if may_have_found_missed_ads and not gaps.exist:
-        reviews_from_id = last_check.previous_full_check_id
 
     check = CountedCheck(
         domain=domain,
@@ -236,28 +224,50 @@ def _count_and_store(
         last_examined_on=last_examined_on,
         news_from=news_from,
         has_earlier_rules=last_check.has_earlier_rules,
-        complete_from=complete_from,
-        lacks_only_oldest_ads=last_check.may_be_cut,
+        complete_from=_first_complete_day(last_check, completeness, last_examined_on),
+        lacks_only_oldest_ads=last_check.lacks_only_oldest_ads,
         has_filled_past_gap=completeness.first_day < previous_completeness.first_day,
-        reviews_from_id=reviews_from_id,
+        reviews_from_id=_first_check_to_review(last_check, previous_completeness),
     )
     write_volume_changes(connection, check, counts)
 
 
+def _first_complete_day(
+    last_check: _LastCheck, completeness: Completeness, last_examined_on: date | None
+) -> date:
+    """Return the first day whose count lacks no ads."""
+    finished_on = archive_day(last_check.finished_at)
+    was_delayed = finished_on > archive_day(last_check.checked_at)
+    if last_examined_on is None and was_delayed:
+        # While the first check was delayed, the archive has dropped the oldest ads of its year.
+        return max(completeness.first_day, finished_on - timedelta(days=HORIZON))
+    return completeness.first_day
+
+
+def _first_check_to_review(last_check: _LastCheck, previous: Completeness) -> int | None:
+    """Return the first check whose volume changes may be due to missed ads that are now found."""
+    if last_check.gaps.exist:
+        return None  # Ads are still missing, so this count disproves nothing.
+    if last_check.follows_full_check or previous.is_lower_bound:
+        return last_check.previous_full_check_id
+    return None
+
+
 def _complete_days(gaps: Gaps, all_running_read_at: datetime | None) -> Completeness:
     """Return the range of days whose counts a domain's gaps leave complete."""
-    # The ads that a delayed first check lacks have probably moved to the top of the archive's
-    # listing. Its chart stays, with every day marked as a minimum, unless the next check finds
-    # that the listing is short.
-    is_only_delayed = gaps.gap_after and not all_running_read_at and not gaps.stays_short
+    lacks_running_ads = gaps.gap_after is not None
+    # A delayed first check seems to lack old ads too. But the missing ads have probably just been
+    # shown again, and so moved to the start of the archive's listing. Keep the whole chart until
+    # the next check shows whether the listing really breaks off (`stays_short`).
+    is_only_delayed = lacks_running_ads and not all_running_read_at and not gaps.stays_short
 
     first_day = date.min
     if gaps.gap_before and not is_only_delayed:
         # Old ads are missing. They would count as running for some days after their last showing.
         first_day = archive_day(gaps.gap_before) + timedelta(days=LAG_DAYS + 1)
 
-    if not gaps.gap_after:
-        last_day = date.max  # No running ads are missing.
+    if not lacks_running_ads:
+        last_day = date.max
     elif all_running_read_at:
         last_day = archive_day(all_running_read_at)
     else:
@@ -265,7 +275,6 @@ def _complete_days(gaps: Gaps, all_running_read_at: datetime | None) -> Complete
     return Completeness(gaps.exist, first_day, last_day)
 
 
-def _record_queued(connection: Connection, queued: QueuedDays) -> date:
-    """Process a queue entry. Returning its first day tells `process_day_queue` that it is done."""
+def _record_queued(connection: Connection, queued: QueuedDays) -> Progress:
     record_activity(connection, queued.domain, queued.news_from)
-    return queued.first_day
+    return Progress.FINISHED

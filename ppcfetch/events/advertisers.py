@@ -5,7 +5,7 @@ agency stops. An advertiser is *active* if it has shown an ad in the last 30 day
 *quiet*. An *arrival* is a new advertiser, or one that becomes active again.
 
 `domain_advertisers.state` holds the state that earlier checks stored: 'active', 'quiet', 'removed'
-(by a takedown), or NULL for a new advertiser. `away_since` is the last showing before an absence.
+(by a takedown), or NULL for a new advertiser.
 """
 
 from datetime import date, datetime, timedelta
@@ -24,7 +24,8 @@ class StateChange(NamedTuple):
     first_shown: datetime | None
     last_shown: datetime | None
     away_since: datetime | None
-    has_come: bool | None
+    """Its last showing before it last went quiet. None if it has never been away."""
+    has_arrived: bool
     """Whether it has become active since the previous check, even if it is quiet again."""
     was_active: bool
     """Whether it was active at the previous check, or at any time since."""
@@ -36,7 +37,7 @@ def read_state_changes(check: CheckContext) -> list[StateChange]:
     # Any of the columns may be NULL. `IS true` and `IS NOT true` turn NULL into a definite answer.
     select_changes = t"""
         SELECT advertiser_id, state, first_shown, last_shown, away_since,
-            has_come, was_active, is_active
+            has_arrived, was_active, is_active
         FROM domain_advertisers,
         LATERAL (
             SELECT (
@@ -44,13 +45,14 @@ def read_state_changes(check: CheckContext) -> list[StateChange]:
                 AND last_shown >= {_active_from(check.previous_day)}
                 -- A quiet advertiser needs a new showing. Otherwise the clock was merely set back.
                 AND (state = 'quiet' AND last_shown <= away_since) IS NOT true
-            ) AS has_come
+            ) IS true AS has_arrived
         ) AS arrival,
         LATERAL (
-            SELECT (has_come OR state = 'active') IS true AS was_active,
-                ((has_come OR state = 'active') AND last_shown >= {_active_from(check.today)})
-                    IS true AS is_active
-        ) AS judged
+            SELECT (has_arrived OR state = 'active') IS true AS was_active
+        ) AS past,
+        LATERAL (
+            SELECT (was_active AND last_shown >= {_active_from(check.today)}) IS true AS is_active
+        ) AS present
         WHERE domain = {check.domain}
             AND NOT is_removed
             AND (
@@ -70,7 +72,7 @@ def read_newcomers(check: CheckContext) -> list[StateChange]:
     """
     select_newcomers = t"""
         SELECT advertiser_id, state, first_shown, last_shown, away_since,
-            true AS has_come, true AS was_active, true AS is_active
+            true AS has_arrived, true AS was_active, true AS is_active
         FROM domain_advertisers, (
             SELECT max(id) AS id
             FROM fetches
@@ -118,6 +120,7 @@ def _set_state(check: CheckContext, changes: list[StateChange], state: str) -> N
     check.run(t"""
         UPDATE domain_advertisers
         SET state = {state},
+            -- A quiet advertiser has been away since its last showing.
             away_since = CASE {state} WHEN 'active' THEN away_since ELSE last_shown END
         WHERE domain = {check.domain} AND advertiser_id = ANY(CAST({advertiser_ids} AS text[]))
     """)
@@ -125,23 +128,24 @@ def _set_state(check: CheckContext, changes: list[StateChange], state: str) -> N
 
 def _is_arrival(check: CheckContext, change: StateChange) -> bool:
     """Return whether an advertiser gets an event for having become active."""
-    if not change.has_come:
+    if not change.has_arrived:
         return False
     if change.away_since is not None:
         return True  # It has returned.
     if change.advertiser_id == check.domain:
         return False  # The check is of this advertiser itself, and not of a domain.
     if not check.may_find_old:
-        return True
+        return True  # This check finds only ads that have just appeared.
     # A first check, or one that fills a gap, also finds advertisers that have long been there.
+    # So the advertiser's first ad must be recent enough to count as new.
     return change.first_shown is not None and archive_day(change.first_shown) > check.old_until
 
 
 def _arrived_on(check: CheckContext, change: StateChange) -> date:
-    """Return the day by which an advertiser had arrived. A new ad may prove an earlier day."""
+    """Return the latest day on which an advertiser can have arrived."""
     finished_on = archive_day(check.finished_at)
     if change.away_since:
-        shown_at = change.last_shown
+        shown_at = change.last_shown  # The archive does not say when an old ad resumed.
     else:
         shown_at = change.first_shown or change.last_shown
     if change.stored_state == "removed" or shown_at is None:
@@ -153,8 +157,8 @@ def _insert_arrivals(check: CheckContext, arrivals: list[StateChange]) -> None:
     """Insert one event for each new or returning advertiser."""
     advertiser_ids = [change.advertiser_id for change in arrivals]
     days = [_arrived_on(check, change) for change in arrivals]
-    away_days = [change.away_since and archive_day(change.away_since) for change in arrivals]
-    # An advertiser that came and went between two checks is not news.
+    away_days = [_day_or_none(change.away_since) for change in arrivals]
+    # An arrival is not news if the advertiser has already gone quiet again.
     news_flags = [change.is_active for change in arrivals]
     quiet_until = check.today - ACTIVE_PERIOD
     check.run(t"""
@@ -176,7 +180,7 @@ def _insert_arrivals(check: CheckContext, arrivals: list[StateChange]) -> None:
             WHERE domain = {check.domain} AND advertiser_id = arrived.advertiser_id
         ) AS counted
         CROSS JOIN LATERAL (
-            -- The start of its first new ad since it was away.
+            -- A returning advertiser was back when its first new ad started, if that is earlier.
             SELECT min(day) AS day
             FROM ad_days
             WHERE domain = {check.domain}
@@ -192,9 +196,9 @@ def _insert_arrivals(check: CheckContext, arrivals: list[StateChange]) -> None:
 
 def _insert_quiet_events(check: CheckContext, gone_quiet: list[StateChange]) -> None:
     advertiser_ids = [change.advertiser_id for change in gone_quiet]
-    last_days = [change.last_shown and archive_day(change.last_shown) for change in gone_quiet]
-    # An advertiser that came and went between two checks is not news.
-    news_flags = [not change.has_come for change in gone_quiet]
+    last_days = [_day_or_none(change.last_shown) for change in gone_quiet]
+    # Going quiet is not news if the advertiser only arrived after the previous check.
+    news_flags = [not change.has_arrived for change in gone_quiet]
     check.run(t"""
         INSERT INTO events (
             domain, kind, fetch_id, known_at,
@@ -208,3 +212,7 @@ def _insert_quiet_events(check: CheckContext, gone_quiet: list[StateChange]) -> 
         ) AS gone (advertiser_id, away_since, is_news)
         ORDER BY advertiser_id
     """)
+
+
+def _day_or_none(time: datetime | None) -> date | None:
+    return archive_day(time) if time else None

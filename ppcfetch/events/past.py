@@ -41,12 +41,15 @@ def _backfill_batch(connection: Connection, queued: QueuedDays) -> date:
     select_first_day = t"""
         SELECT max(day)
         FROM (
-            SELECT day, sum(sum(started)) OVER (ORDER BY day DESC) AS ads_since_day
-            FROM ad_days
-            WHERE domain = {domain}
-                AND advertiser_id = ''
-                AND day BETWEEN {queued.first_day} AND {queued.last_day}
-            GROUP BY day
+            SELECT day, sum(ads) OVER (ORDER BY day DESC) AS ads_since_day
+            FROM (
+                SELECT day, sum(started) AS ads
+                FROM ad_days
+                WHERE domain = {domain}
+                    AND advertiser_id = ''
+                    AND day BETWEEN {queued.first_day} AND {queued.last_day}
+                GROUP BY day
+            ) AS daily_starts
         ) AS days
         WHERE ads_since_day >= {_AD_BATCH_SIZE}
     """
@@ -120,27 +123,30 @@ def _insert_new_ad_events(
         ) AS ads_of_day
         WHERE creative_id NOT IN (SELECT unnest(creative_ids) FROM reported)
     """
-    # The last step joins `missing` with `examples` by grouping their rows together. A group has at
-    # most one row with a number of ads, which `max` picks out, and one row for each example.
-    missing_ads = t"max(ads)"
-    example_ids = t"""
-        array_agg(creative_id ORDER BY first_fetch_id DESC, first_shown DESC, creative_id)
-            FILTER (WHERE creative_id IS NOT NULL)
-    """
-    insert_events = t"""
-        WITH reported AS MATERIALIZED ({reported}),
-            missing AS MATERIALIZED ({missing}),
-            examples AS ({examples})
-        INSERT INTO events (domain, kind, fetch_id, is_news, advertiser_id, day, ads, creative_ids)
-        SELECT {domain}, {Kind.NEW_ADS}, {check_id}, false, advertiser_id, day, {missing_ads},
-            coalesce(({example_ids})[1 : least({missing_ads}, {MAX_AD_IDS:literal})], '{{}}')
+    # Join `missing` with `examples` by grouping their rows together. A group has a row for each
+    # example, and at most one row from `missing`.
+    missing_with_examples = t"""
+        SELECT advertiser_id, day,
+            max(ads) AS ads,  -- Only the row from `missing` has a value.
+            array_agg(creative_id ORDER BY first_fetch_id DESC, first_shown DESC, creative_id)
+                FILTER (WHERE creative_id IS NOT NULL) AS example_ids
         FROM (
             SELECT advertiser_id, day, ads, NULL, NULL, NULL FROM missing
             UNION ALL
             SELECT advertiser_id, day, NULL, creative_id, first_shown, first_fetch_id FROM examples
         ) AS combined (advertiser_id, day, ads, creative_id, first_shown, first_fetch_id)
         GROUP BY day, advertiser_id
-        HAVING {missing_ads} > 0
+    """
+    insert_events = t"""
+        WITH reported AS MATERIALIZED ({reported}),
+            missing AS MATERIALIZED ({missing}),
+            examples AS ({examples})
+        INSERT INTO events (domain, kind, fetch_id, is_news, advertiser_id, day, ads, creative_ids)
+        SELECT {domain}, {Kind.NEW_ADS}, {check_id}, false, advertiser_id, day, ads,
+            -- An event names no more ads than it counts.
+            coalesce(example_ids[1 : least(ads, {MAX_AD_IDS:literal})], '{{}}')
+        FROM ({missing_with_examples}) AS new_events
+        WHERE ads > 0
         ORDER BY day, advertiser_id
     """
     run_sql(connection, insert_events)
@@ -153,7 +159,7 @@ def _read_recent_advertisers(connection: Connection, domain: str, first_day: dat
         SELECT advertiser_id
         FROM domain_advertisers
         WHERE domain = {domain}
-            AND state IS NOT NULL
+            AND state IS NOT NULL  -- Otherwise the next check treats the advertiser as new.
             -- If checks have missed ads, that gap would fake arrivals and pauses. The check that
             -- fills the gap queues the backfill again.
             AND (
@@ -189,7 +195,7 @@ def _insert_advertiser_events(
         WHERE change <> 0
             AND (
                 active_ads = 0  -- It has no active ad left.
-                OR active_ads = change  -- It had none the day before.
+                OR active_ads - change = 0  -- It had none the day before.
             )
     """
     # An event's kind and the start of the absence identify it, even if its day differs.
@@ -211,9 +217,11 @@ def _insert_advertiser_events(
         FROM transitions
         LEFT JOIN reported USING (advertiser_id)
         WHERE day BETWEEN {first_day} AND ({last_check_day})
-            -- From an advertiser's first event on, checks report its transitions. For an advertiser
-            -- without events, the condition in parentheses is NULL.
-            AND (day >= reported.first_day OR {event_key} = ANY(reported.event_keys)) IS NOT true
+            AND NOT coalesce(
+                day >= reported.first_day  -- From its first event on, checks report its changes.
+                    OR {event_key} = ANY(reported.event_keys),  -- This event exists already.
+                false  -- The advertiser has no events.
+            )
             -- An advertiser that is tracked directly gets no event for its first arrival.
             AND (advertiser_id <> {domain} OR away_since IS NOT NULL)
         ORDER BY day, advertiser_id
@@ -231,8 +239,8 @@ def _active_ads_sql(domain: str, advertiser_ids: list[str]) -> Template:
         ) AS step (day, change)
         WHERE domain = {domain} AND advertiser_id = ANY({advertiser_ids}) AND change <> 0
     """
-    # An ad without a last day was never active. The rows above add 1 on its first day and subtract
-    # 1 at '-infinity', so these rows do the opposite.
+    # An ad with an unknown last day was never active, so it must not count. But `ad_days` has it as
+    # started on its first day (+1) and as ended at '-infinity' (-1). These rows cancel both.
     corrections = t"""
         SELECT advertiser_id, coalesce(step.day, '-infinity'), change
         FROM ads, LATERAL (
@@ -244,8 +252,11 @@ def _active_ads_sql(domain: str, advertiser_ids: list[str]) -> Template:
             AND advertiser_id = ANY({advertiser_ids})
     """
     return t"""
-        SELECT advertiser_id, day, sum(change) AS change,
-            sum(sum(change)) OVER (PARTITION BY advertiser_id ORDER BY day) AS active_ads
-        FROM ({starts_and_ends} UNION ALL {corrections}) AS changes
-        GROUP BY advertiser_id, day
+        SELECT advertiser_id, day, change,
+            sum(change) OVER (PARTITION BY advertiser_id ORDER BY day) AS active_ads
+        FROM (
+            SELECT advertiser_id, day, sum(change) AS change
+            FROM ({starts_and_ends} UNION ALL {corrections}) AS changes
+            GROUP BY advertiser_id, day
+        ) AS daily_changes
     """

@@ -9,13 +9,13 @@ The `day` of a `DatedVolumeChange` is an index into the daily counts, from 0 (a 
 `TODAY_INDEX` (the day of the check). `CountedCheck.index_of` converts a date to such an index.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_volume.change_ads import attribute_change
 from ppcfetch.ad_volume.counts import TODAY_INDEX, ActivityCounts
@@ -64,35 +64,26 @@ def write_volume_changes(
     connection: Connection, check: CountedCheck, counts: ActivityCounts
 ) -> None:
     """Add a domain's new volume changes, and correct stored ones without making them news again."""
-    kinds = [kind.value for kind in VOLUME_CHANGE_KINDS]
-    select_changes = t"""
-        SELECT id, kind, day, act, fetch_id
-        FROM events
-        WHERE domain = {check.domain}
-            AND kind = ANY(CAST({kinds} AS text[]))
-            AND act IS NOT NULL
-            AND NOT is_withdrawn
-    """
-    rows = run_sql(connection, select_changes).all()
+    rows = _select_stored_changes(connection, check.domain)
     stored = {}
     for row in rows:
-        figures = msgspec.convert(row.act, VolumeChange)
+        figures = msgspec.convert(row.figures, VolumeChange)
         stored[row.id] = DatedVolumeChange(Kind(row.kind), check.index_of(row.day), figures)
 
     # The days long before the previous count have been examined already.
-    since_index = 0
+    lookback_index = 0
     if check.last_examined_on:
-        since_index = check.index_of(check.last_examined_on) - LOOKBACK_DAYS
+        lookback_index = check.index_of(check.last_examined_on) - LOOKBACK_DAYS
 
     contradicted: Collection[int] = ()
     if check.reviews_from_id is not None:
         reviewed = [row.id for row in rows if row.fetch_id >= check.reviews_from_id]
-        contradicted = find_contradicted(counts.by_format, stored, reviewed, since_index)
-    valid = {event_id: dated for event_id, dated in stored.items() if event_id not in contradicted}
+        contradicted = find_contradicted(counts.by_format, stored, reviewed, lookback_index)
+    to_revise = {key: dated for key, dated in stored.items() if key not in contradicted}
 
-    if check.has_filled_past_gap:
-        since_index = 0  # The ads that were missing may reveal changes anywhere in the year.
-    revision = revise_volume_changes(counts.by_format, valid, since_index)
+    # The ads that were missing in a gap may reveal changes anywhere in the year.
+    first_index = 0 if check.has_filled_past_gap else lookback_index
+    revision = revise_volume_changes(counts.by_format, to_revise, first_index)
 
     for event_id in [*contradicted, *revision.withdrawn]:
         withdraw = t"""
@@ -112,6 +103,19 @@ def write_volume_changes(
     new_changes = [dated for dated in revision.new if _is_clear_of_gap(check, dated)]
     known_stop = ongoing_stop(revision.valid.values())
     _insert_changes(connection, check, new_changes, known_stop=known_stop)
+
+
+def _select_stored_changes(connection: Connection, domain: str) -> Sequence[Row[Any]]:
+    kinds = [kind.value for kind in VOLUME_CHANGE_KINDS]
+    select_changes = t"""
+        SELECT id, kind, day, act AS figures, fetch_id
+        FROM events
+        WHERE domain = {domain}
+            AND kind = ANY(CAST({kinds} AS text[]))
+            AND act IS NOT NULL
+            AND NOT is_withdrawn
+    """
+    return run_sql(connection, select_changes).all()
 
 
 def _is_clear_of_gap(check: CountedCheck, dated: DatedVolumeChange) -> bool:
@@ -137,8 +141,8 @@ def _insert_changes(
         is_redundant = dated.kind is Kind.ADS_CUT_BACK and precedes_known_stop
         is_news = not is_redundant and _is_news(check, dated, is_lasting_stop=dated is new_stop)
 
-        # News is confirmed today. A first count instead keeps the days on which regular checks
-        # would have confirmed its volume changes.
+        # Users learn of the change only now, so record that it became certain today. But a first
+        # count keeps the day on which regular checks would have been certain of it.
         figures = dated.change
         if is_news and check.last_examined_on is not None:
             figures = replace(figures, established_after=dated.age_days)
@@ -174,7 +178,7 @@ def _insert_event(
         )
         VALUES (
             {check.domain}, {dated.kind.value}, {check.id}, {columns.day}, {is_news}, {dated.ads},
-            CAST({columns.act} AS jsonb), {columns.advertiser_id},
+            CAST({columns.figures_json} AS jsonb), {columns.advertiser_id},
             CAST({columns.creative_ids} AS text[])
         )
     """
@@ -189,7 +193,7 @@ def _update_event(
         UPDATE events
         SET day = {columns.day},
             ads = {dated.ads},
-            act = CAST({columns.act} AS jsonb),
+            act = CAST({columns.figures_json} AS jsonb),
             advertiser_id = {columns.advertiser_id},
             creative_ids = CAST({columns.creative_ids} AS text[])
         WHERE id = {event_id}
@@ -199,7 +203,7 @@ def _update_event(
 
 class _EventColumns(NamedTuple):
     day: date
-    act: str
+    figures_json: str
     advertiser_id: str | None
     creative_ids: list[str]
 
@@ -213,7 +217,7 @@ def _event_columns(
     figures = replace(dated.change, shares=attribution.contributions)
     return _EventColumns(
         day=day,
-        act=msgspec.json.encode(figures).decode(),
+        figures_json=msgspec.json.encode(figures).decode(),
         advertiser_id=attribution.advertiser_id,
         creative_ids=list(attribution.creative_ids),
     )

@@ -6,7 +6,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.guests import may_browse_sql
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.verdicts.store import own_verdicts_sql
+from ppcfetch.verdicts.store import personal_verdicts_sql
 
 LAST_VISITS = t"SELECT user_id, last_at FROM visits"
 """Selects when each user last opened their inbox."""
@@ -58,7 +58,7 @@ def own_data(user_id: int) -> dict[str, Template]:
             -- Findings come from the ads of every domain, so a guest gets none.
             WHERE user_id = {user_id} AND {may_browse_sql(user_id)} ORDER BY domain, target
         """,
-        "verdicts": own_verdicts_sql(user_id),
+        "verdicts": personal_verdicts_sql(user_id),
     }
 
 

@@ -12,7 +12,7 @@ from zlib import crc32
 
 from sqlalchemy import Connection
 
-from ppcfetch.brand_alerts.mentions import Mention, read_mentions
+from ppcfetch.brand_alerts.mentions import Mention, read_mentions_by_quote
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, isolate_bidi, sanitise_text
@@ -41,7 +41,7 @@ class MentionRows:
 def read_mentions_of_client(connection: Connection, options: ReportOptions) -> Sequence[Mention]:
     """Return each quotation in which any rival of the list named the client in the period."""
     span = EventFilter(first_day=options.period.first, last_day=options.period.last)
-    mentions = read_mentions(connection, options.user_id, span, options.list_id, by_quote=True)
+    mentions = read_mentions_by_quote(connection, options.user_id, span, options.list_id)
     return sorted(
         (mention for mention in mentions if mention.client == options.client),
         key=lambda mention: -mention.ads,

@@ -110,7 +110,7 @@ def read_flagged(
     return frozenset((domain, advertiser) for domain, advertiser in rows.all())
 
 
-def own_verdicts(
+def read_own_verdicts(
     connection: Connection, domain: DomainName, user_id: int
 ) -> Mapping[str, tuple[Verdict, datetime]]:
     """Map advertiser IDs to the latest (verdict, time) from a user or their team.
@@ -126,7 +126,7 @@ def own_verdicts(
     return {row.advertiser_id: (Verdict(row.verdict), row.set_at) for row in rows}
 
 
-def own_verdicts_sql(user_id: int) -> Template:
+def personal_verdicts_sql(user_id: int) -> Template:
     """Return a query of the verdicts that a user gave personally, without those of their team."""
     return t"""
     SELECT domain, advertiser_id, verdict, set_at FROM verdicts
@@ -160,7 +160,7 @@ def change_own_verdicts(
 
     `changes` maps advertiser IDs to their new verdicts, where None deletes the verdict.
     """
-    stored = own_verdicts(connection, domain, user_id)
+    stored = read_own_verdicts(connection, domain, user_id)
     current = {advertiser_id: verdict for advertiser_id, (verdict, _set_at) in stored.items()}
     for advertiser_id, verdict in sorted(changes.items()):
         if verdict is not current.get(advertiser_id):
@@ -294,23 +294,7 @@ def _write_verdict(
     is_operator = bool(run_sql(connection, select_is_operator).scalar())
     is_member_sql = is_in_team(t"{user_id}")
 
-    # A user who has left the team must not change the verdicts that the team relies on. So the team
-    # gets a copy before their shared verdict is deleted or rewritten.
-    copy_to_team = t"""
-        INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_team)
-        SELECT domain, advertiser_id, verdict, {_TEAM_AUTHOR:literal}, set_at, true
-        FROM verdicts
-        WHERE domain = {domain.name} AND advertiser_id = {advertiser_id} AND set_by = {user_id}
-            -- The user shared the verdict, and has left the team since.
-            AND by_team AND NOT {is_member_sql}
-            AND {is_team_domain(t"verdicts.domain")}
-            -- The row will be rewritten, with another verdict or without an operator's authority.
-            AND (verdict IS DISTINCT FROM {verdict} OR by_operator)
-        ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
-            verdict = excluded.verdict, set_at = excluded.set_at
-        WHERE verdicts.set_at < excluded.set_at  -- A newer copy is never replaced.
-    """
-    run_sql(connection, copy_to_team)
+    _copy_to_former_team(connection, (domain.name, advertiser_id), verdict, user_id)
 
     delete_differing = t"""
         DELETE FROM verdicts
@@ -333,6 +317,7 @@ def _write_verdict(
         ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
             verdict = excluded.verdict, set_at = excluded.set_at,
             by_operator = excluded.by_operator, by_team = excluded.by_team
+        -- The verdict is new, or its author has become or ceased to be an operator.
         WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
             -- The latest verdict in a team wins, so repeating one renews its time.
             OR excluded.by_team
@@ -344,3 +329,28 @@ def _write_verdict(
     for action, detail in changes:
         entry = OperatorAction(actor, action, f"{advertiser_id}: {detail}")
         record_audit(connection, entry, verdicts_target(domain))
+
+
+def _copy_to_former_team(
+    connection: Connection, key: AdvertiserKey, verdict: Verdict | None, user_id: int | None
+) -> None:
+    """Give the team a copy of a former member's shared verdict, before `verdict` replaces it.
+
+    A user who has left the team must not change the verdicts that the team relies on.
+    """
+    domain, advertiser_id = key
+    copy_to_team = t"""
+        INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_team)
+        SELECT domain, advertiser_id, verdict, {_TEAM_AUTHOR:literal}, set_at, true
+        FROM verdicts
+        WHERE domain = {domain} AND advertiser_id = {advertiser_id} AND set_by = {user_id}
+            -- The user shared the verdict, and has left the team since.
+            AND by_team AND NOT {is_in_team(t"{user_id}")}
+            AND {is_team_domain(t"verdicts.domain")}
+            -- The row will be rewritten, with another verdict or without an operator's authority.
+            AND (verdict IS DISTINCT FROM {verdict} OR by_operator)
+        ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
+            verdict = excluded.verdict, set_at = excluded.set_at
+        WHERE verdicts.set_at < excluded.set_at  -- A newer copy is never replaced.
+    """
+    run_sql(connection, copy_to_team)

@@ -80,7 +80,7 @@ def _serialise_finding(finding: Finding) -> BrandFinding:
         advertiser_id=finding.target.advertiser_id,
         domain=None if finding.target.advertiser_id else finding.target.name,
         name=finding.name,
-        word_in_name=finding.named,
+        word_in_name=finding.word_in_name,
         ads=finding.ads,
         quotes=[BrandQuote.model_validate(quote, from_attributes=True) for quote in finding.quotes],
         found_at=finding.found_at,

@@ -189,7 +189,7 @@ def show_facts(
     if formats:
         formats = _("Its {}.").format(formats)
     basis = ""
-    if baseline and not (comparison.is_average or comparison.is_with_start):
+    if baseline and not (comparison.is_average or comparison.is_baseline_one_day):
         first, last = comparison.earlier
         template = _("Each count is compared with the daily average from {} to {}.")
         basis = template.format(format_day(first), format_day(last))
@@ -229,7 +229,7 @@ def _explain_missing_count(facts: Facts) -> str:
 def _archive_notes(facts: Facts, *, needs_disclaimer: bool) -> Iterator[str]:
     """Yield the sentences that say why the archive may show too few of a domain's ads."""
     comparison, activity = facts.numbers, facts.activity
-    if comparison.is_before_lower_bound or activity.is_undercounted(comparison.first, facts.day):
+    if comparison.is_baseline_lower_bound or activity.is_undercounted(comparison.first, facts.day):
         yield _RARE_ADS_NOTE
     if facts.is_taken_down:
         yield _("Its ads were removed from the archive.")

@@ -93,7 +93,7 @@ def _gap_spans(activity: Activity, axis: TimeAxis) -> Iterator[tuple[date, date]
 
 def _average_lines(comparison: Comparison) -> Iterator[AverageLine]:
     """Yield a line for each printed average, across the days that it is taken from."""
-    if comparison.before and not comparison.is_with_start:
+    if comparison.before and not comparison.is_baseline_one_day:
         yield AverageLine(*comparison.earlier, comparison.before)
     if comparison.is_average and comparison.ads:
         yield AverageLine(comparison.first, comparison.day, comparison.ads)
