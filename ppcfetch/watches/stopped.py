@@ -19,7 +19,7 @@ from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_row
 from ppcfetch.errors import WaitReason
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.watches.budget.agreements import read_unagreed
+from ppcfetch.watches.budget.agreements import read_watches_without_agreement
 from ppcfetch.watches.budget.attempts import AgreedAttempt
 from ppcfetch.watches.budget.check_plan import DueDomain
 from ppcfetch.watches.due import UNFINISHED_CHECKS_SQL, due_times_sql
@@ -38,7 +38,7 @@ def read_stopped_due(
     stopped = {row.domain: row for row in _read_stopped_checks(connection)}
     if not stopped:
         return []
-    unagreed = read_unagreed(connection, stopped)
+    unagreed = read_watches_without_agreement(connection, stopped)
     agreed = {(attempt.user_id, attempt.check.domain): attempt for attempt in attempts}
     watches = _read_due_watches(connection, every, list(stopped))
     candidates = []

@@ -35,8 +35,11 @@ from ppcfetch.watches.budget.first_checks import (
 MAX_AGREEMENT_DOMAINS = 200
 """The most domains that a user can agree to in one form. The inbox asks about the others."""
 
+# A row of `fetches` is in the middle of reading all ads: it has no cut-off time, and has begun.
+_IS_READING_ALL = t"state = 'active' AND until IS NULL AND pages > 0"
+
 # The watches of domains that have neither a complete check nor the watcher's agreement.
-_UNAGREED_SQL = t"""
+_WITHOUT_AGREEMENT_SQL = t"""
 SELECT user_id, domain, every, partly_read_at
 FROM ({WANTED_DOMAINS_SQL}) wanted
 JOIN domains USING (domain)
@@ -50,7 +53,7 @@ WHERE domains.checked_at IS NULL
             -- only while its check is under way.
             AND (goes_first OR EXISTS (
                 SELECT FROM fetches
-                WHERE domain = wanted.domain AND state = 'active' AND until IS NULL AND pages > 0
+                WHERE domain = wanted.domain AND {_IS_READING_ALL}
             ))
     )
     -- A click on "Read all" also counts as an agreement while its check is active.
@@ -81,10 +84,12 @@ class FirstCheck:
     """Why the watcher's previous agreement ended. Only `read_awaiting_agreement` sets this."""
 
 
-def read_unagreed(connection: Connection, domains: Collection[str]) -> set[tuple[int, str]]:
+def read_watches_without_agreement(
+    connection: Connection, domains: Collection[str]
+) -> set[tuple[int, str]]:
     """Return the (user ID, domain) pairs whose first check lacks the user's agreement."""
     query = t"""
-        SELECT user_id, domain FROM ({_UNAGREED_SQL}) unagreed
+        SELECT user_id, domain FROM ({_WITHOUT_AGREEMENT_SQL}) without_agreement
         WHERE domain = ANY(CAST({list(domains)} AS text[]))
     """
     rows = run_sql(connection, query)
@@ -102,9 +107,7 @@ def read_first_checks(
             SELECT {CHECK_COLUMNS} FROM fetches
             WHERE fetches.domain = domains.domain
             -- Prefer a check that has stopped at its limit, or is in the middle of reading all ads.
-            ORDER BY
-                (needs_consent OR (state = 'active' AND until IS NULL AND pages > 0)) DESC,
-                id DESC
+            ORDER BY (needs_consent OR ({_IS_READING_ALL})) DESC, id DESC
             LIMIT 1
         ) last_check
         WHERE domains.domain = ANY(CAST({names} AS text[])) AND domains.partly_read_at IS NOT NULL
@@ -120,7 +123,8 @@ def read_first_checks(
 def _estimate_completion(size: DomainSize, last_check: Check) -> FirstCheck:
     is_active = last_check.state is CheckState.ACTIVE
     if not is_active and not last_check.needs_consent:
-        # This check has ended and left no cursor. Price it as if it had stopped before page one.
+        # This check cannot be continued, so the next starts afresh. That costs the same as
+        # continuing a check that has stopped before page one.
         last_check = replace(last_check, pages=0, needs_consent=True)
 
     price = price_remainder(size, last_check)
@@ -133,12 +137,14 @@ def _estimate_completion(size: DomainSize, last_check: Check) -> FirstCheck:
     if not price.is_known:
         searches = stored_ads // PAGE_SIZE
 
-    # The archive gives its total as a range. Without one, allow for twice the ads stored so far.
     total = last_check.total
     if price.is_known and total:
+        # The archive gives a range, such as 2,000 to 3,000. If 2,400 ads are stored already, the
+        # minimum is 2,400. Our own estimate may raise the maximum.
         min_ads = max(total.lower, min(stored_ads, total.upper))
         max_ads = max(total.upper, size.expected_ads)
     else:
+        # Without a credible total, allow for twice the ads stored so far.
         min_ads = stored_ads
         max_ads = max(size.expected_ads, 2 * stored_ads)
 
@@ -153,12 +159,12 @@ def _estimate_completion(size: DomainSize, last_check: Check) -> FirstCheck:
 
 
 def read_awaiting_agreement(
-    connection: Connection, user_id: int, every: timedelta | None
+    connection: Connection, user_id: int, watch_interval: timedelta | None
 ) -> Sequence[FirstCheck]:
-    """Return the first checks that await a user's agreement. `every` is the watch interval."""
+    """Return the first checks that await a user's agreement."""
     prompts = t"""
         SELECT prompts.domain, coalesce(notice.reason, '') AS failure
-        FROM ({_prompts_sql(every)}) prompts
+        FROM ({_prompts_sql(watch_interval)}) prompts
         LEFT JOIN watch_notices notice
             ON notice.user_id = prompts.user_id
             AND notice.domain = prompts.domain
@@ -231,9 +237,9 @@ def agree_to_first_checks(
     return rejected
 
 
-def record_agreement_prompts(connection: Connection, every: timedelta | None) -> None:
+def record_agreement_prompts(connection: Connection, watch_interval: timedelta | None) -> None:
     """Delete ended agreements, and store which agreements notifications must ask for."""
-    still_needed = t"""
+    watches_without_complete_check = t"""
         SELECT user_id, domain
         FROM ({WANTED_DOMAINS_SQL}) wanted
         LEFT JOIN domains USING (domain)
@@ -245,19 +251,21 @@ def record_agreement_prompts(connection: Connection, every: timedelta | None) ->
         WHERE (user_id, domain) IN (
             SELECT user_id, domain FROM watch_agreements
             JOIN users ON users.id = user_id AND users.disabled_at IS NULL
-            EXCEPT {still_needed}
+            EXCEPT {watches_without_complete_check}
         )
         -- An agreement from an earlier release no longer counts.
         OR (
             NOT goes_first
-            AND (user_id, domain) IN (SELECT user_id, domain FROM ({_UNAGREED_SQL}) unagreed)
+            AND (user_id, domain) IN (
+                SELECT user_id, domain FROM ({_WITHOUT_AGREEMENT_SQL}) without_agreement
+            )
         )
     """
     run_sql(connection, end_agreements)
 
     # Keep exactly one 'asking' notice per open prompt, so that notifications report it only once.
     sync_notices = t"""
-        WITH prompts AS MATERIALIZED ({_prompts_sql(every)}),
+        WITH prompts AS MATERIALIZED ({_prompts_sql(watch_interval)}),
         answered AS (
             DELETE FROM watch_notices
             WHERE kind = 'asking' AND (user_id, domain) NOT IN (SELECT user_id, domain FROM prompts)
@@ -274,10 +282,11 @@ def record_agreement_prompts(connection: Connection, every: timedelta | None) ->
     run_sql(connection, sync_notices)
 
 
-def _prompts_sql(every: timedelta | None) -> Template:
-    """Return a query of the users and domains that need a prompt. `every` is the watch interval."""
+def _prompts_sql(watch_interval: timedelta | None) -> Template:
+    """Return a query of the users and domains that need a prompt."""
     # A user is prompted to agree only for a partly read domain that has a check interval.
     return t"""
-        SELECT DISTINCT user_id, domain FROM ({_UNAGREED_SQL}) unagreed
-        WHERE partly_read_at IS NOT NULL AND coalesce(every, CAST({every} AS interval)) IS NOT NULL
+        SELECT DISTINCT user_id, domain FROM ({_WITHOUT_AGREEMENT_SQL}) without_agreement
+        WHERE partly_read_at IS NOT NULL
+            AND coalesce(every, CAST({watch_interval} AS interval)) IS NOT NULL
     """

@@ -1,6 +1,6 @@
 """Keep scheduled checks of watched domains within their part of the ad archive's rate limit.
 
-Say all watches together may send 2,000 requests a day, which is called `share` here. Two things
+Say all watches together may send 2,000 requests a day, which is their `daily_share`. Two things
 keep them to that:
 
 - If the watches need 3,000 a day, `update_stretches` lengthens the heaviest users' intervals.
@@ -38,26 +38,28 @@ _MAX_LARGE_DEBTS = 10
 class Debts:
     """A leaky bucket per user: each request adds to the user's debt, which time pays off.
 
-    The share pays off all debts at equal rates, so a large debt delays only its own user.
+    With a share of 1,440 requests a day, one request is paid off each minute, split equally among
+    the debtors. Checks may start while the debts add up to less than 10 minutes' worth, or 10
+    requests. A debt of 20 or more is *large*: it is left out of that sum, and delays only its user.
     """
 
     def __init__(
-        self, connection: Connection, share: float, ahead: timedelta = BURST_PERIOD
+        self, connection: Connection, daily_share: float, burst: timedelta = BURST_PERIOD
     ) -> None:
-        """Replay the last day's requests. A burst may use `ahead`'s worth of the share."""
-        self._burst_limit = share * (ahead / DAY)
+        """Replay the last day's requests. Up to `burst`'s worth of the share may be used early."""
+        self._burst_limit = daily_share * (burst / DAY)
         # A debt is large if it exceeds the burst limit by another `BURST_PERIOD` of the share.
-        self._large_debt = self._burst_limit + max(share * (BURST_PERIOD / DAY), 1)
-        self._used = Counter[int]()
+        self._large_debt = self._burst_limit + max(daily_share * (BURST_PERIOD / DAY), 1)
+        self._requests_today = Counter[int]()
         self._debts: dict[int, float] = {}
 
         rows = read_recent_requests(connection)
         minutes_ago = rows[0].minutes_ago if rows else 0
         for row in rows:
-            self._pay_off(share, minutes=minutes_ago - row.minutes_ago)
+            self._pay_off(daily_share, minutes=minutes_ago - row.minutes_ago)
             self._charge(row.asked_by, row.requests)
             minutes_ago = row.minutes_ago
-        self._pay_off(share, minutes=minutes_ago)
+        self._pay_off(daily_share, minutes=minutes_ago)
 
     @property
     def large_debtors(self) -> list[int]:
@@ -81,21 +83,21 @@ class Debts:
             allowed = [check for check in waiting if check.user_id not in blocked_users]
             if not allowed:
                 break
-            next_check = min(allowed, key=lambda check: self._used[check.user_id])
+            next_check = min(allowed, key=lambda check: self._requests_today[check.user_id])
             waiting.remove(next_check)
             selected.append(next_check)
             self._charge(next_check.user_id, next_check.plan.requests)
         return selected
 
     def _charge(self, user: int, requests: int) -> None:
-        self._used[user] += requests
+        self._requests_today[user] += requests
         self._debts[user] = self._debts.get(user, 0) + requests
 
-    def _pay_off(self, share: float, minutes: int) -> None:
+    def _pay_off(self, daily_share: float, minutes: int) -> None:
         """Reduce the debts by the requests that the daily share allows in some minutes."""
         if not minutes:
             return
-        paid = divide_fairly(self._debts, share * (timedelta(minutes=minutes) / DAY))
+        paid = divide_fairly(self._debts, daily_share * (timedelta(minutes=minutes) / DAY))
         unpaid = {user: debt - paid[user] for user, debt in self._debts.items()}
         self._debts = {user: debt for user, debt in unpaid.items() if debt > 0}
 
@@ -110,8 +112,9 @@ def read_recent_requests(connection: Connection) -> Sequence[Row[Any]]:
 
     One row has the `requests` of one user (`asked_by`) in one minute (`minutes_ago`).
     """
-    # The pages that a check had read for somebody else before the watcher's schedule continued it.
-    pages_of_others = t"""coalesce(
+    # If the schedule has continued somebody else's check, the watcher does not pay for the pages
+    # read until then. Such a check started before it was requested, and its job records the pages.
+    inherited_pages = t"""coalesce(
         CASE WHEN started_at < asked_at AND promoted_by IS DISTINCT FROM asked_by THEN (
             SELECT CAST(task #>> '{{resumed,pages}}' AS bigint) FROM jobs WHERE jobs.id = job_id
         ) END,
@@ -121,7 +124,7 @@ def read_recent_requests(connection: Connection) -> Sequence[Row[Any]]:
     verifying_request = t"CAST(found = 0 AND state = 'done' AS int)"
     finished_checks = t"""
         SELECT asked_by, finished_at AS at,
-            greatest(pages, 1) + {verifying_request} - {pages_of_others} AS requests
+            greatest(pages, 1) + {verifying_request} - {inherited_pages} AS requests
         FROM fetches
         WHERE state <> 'active'
             AND finished_at > now() - interval '1 day'
@@ -129,14 +132,14 @@ def read_recent_requests(connection: Connection) -> Sequence[Row[Any]]:
             AND NOT (finished_at {IN_THE_FUTURE})
     """
 
-    # A check that is progressing counts with its full expected cost, as of now. One that is backing
-    # off or waiting for a plan counts only what it has used, so that it delays no others.
+    # A check is *progressing* unless it has had an error, or waits for a provider's plan. It counts
+    # with its full expected cost. Any other counts only what it has used, so it delays nobody.
     expected_requests = t"(SELECT previous_requests FROM check_sizes WHERE domain = running.domain)"
     active_checks = t"""
         SELECT asked_by,
             CASE WHEN is_progressing THEN now() ELSE asked_at END AS at,
             greatest(running.pages, CASE WHEN is_progressing THEN {expected_requests} ELSE 1 END)
-                - {pages_of_others} AS requests
+                - {inherited_pages} AS requests
         FROM fetches running
         JOIN jobs ON jobs.id = running.job_id
         CROSS JOIN LATERAL (
@@ -157,12 +160,14 @@ def read_recent_requests(connection: Connection) -> Sequence[Row[Any]]:
     return run_sql(connection, requests_by_minute).all()
 
 
-def update_stretches(connection: Connection, every: timedelta | None, share: float) -> None:
-    """Store the factor by which each user's watch interval, `every`, must grow to fit the share."""
+def update_stretches(
+    connection: Connection, watch_interval: timedelta | None, daily_share: float
+) -> None:
+    """Store the factor by which each user's watch interval must grow to fit the share."""
     factors: Mapping[int, float] = {}
-    if every and share < inf:
-        demands = _read_demands(connection, every)
-        factors = stretch_factors(demands, share * (every / DAY))
+    if watch_interval and daily_share < inf:
+        demands = _read_demands(connection, watch_interval)
+        factors = stretch_factors(demands, daily_share * (watch_interval / DAY))
     store_stretches(connection, factors)
 
 
@@ -177,7 +182,7 @@ def _read_demands(connection: Connection, watch_interval: timedelta) -> dict[int
         FROM ({WANTED_DOMAINS_SQL}) wanted
         GROUP BY domain
         -- Watchers pay nothing if a list or an alert has the domain checked at least as often.
-        HAVING coalesce(min(wanted.every) > {watch_interval}, true)
+        HAVING min(wanted.every) IS NULL OR min(wanted.every) > {watch_interval}
     """
     # A domain's watchers split its cost.
     demands = t"""

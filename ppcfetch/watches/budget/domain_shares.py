@@ -20,6 +20,7 @@ from ppcfetch.watches.budget.share import MEAN_JITTER_FACTOR, divide_fairly, rou
 PERIOD_DAYS = 30
 _WEEK_DAYS = 7
 _EPSILON = 1e-6
+"""Absorbs floating-point errors, and avoids dividing by zero."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,18 +63,19 @@ class DomainShares:
     demands: Mapping[str, Demand] = field(hash=False)
     searches: float
     days: float
-    ordinary: int
+    default_ceiling: int
     """The most searches that a check may use without agreement. A costlier domain is *large*."""
     period_searches: float = 0
     """The user's searches for a whole period. Ignored if lower than `searches`."""
-    has_agreed: bool = False
-    """Whether a large first check ran in this period. `weekly_needs` then have priority."""
+    had_first_check: bool = False
+    """Whether the user paid for a large domain's first check in this period. That check may have
+    taken most of the share, so `weekly_needs` then have priority."""
 
     @cached_property
-    def renewed(self) -> DomainShares:
+    def after_renewal(self) -> DomainShares:
         """The same demands at the start of a period."""
         searches = max(self.period_searches, self.searches)
-        return replace(self, searches=searches, days=PERIOD_DAYS, has_agreed=False)
+        return replace(self, searches=searches, days=PERIOD_DAYS, had_first_check=False)
 
     @cached_property
     def weekly_needs(self) -> Mapping[str, float]:
@@ -99,7 +101,7 @@ class DomainShares:
         }
         weights = {name: sqrt(self.demands[name].cost) for name in needs}
         minimums: Mapping[str, float] = {}
-        if self.has_agreed:
+        if self.had_first_check:
             minimums = divide_fairly(self.weekly_needs, self.searches)
 
         # A domain that falls below its minimum is pinned at it. Then divide again among the others.
@@ -124,17 +126,18 @@ class DomainShares:
         for name, demand in self.demands.items():
             # Only a complete check makes an out-of-order domain cheap again, so that check may use
             # the entire share.
-            is_exempt = demand.is_out_of_order and demand.cost <= self.renewed.searches
-            if demand.cost > self.ordinary and not is_exempt:
+            is_exempt = demand.is_out_of_order and demand.cost <= self.after_renewal.searches
+            if demand.cost > self.default_ceiling and not is_exempt:
                 large.append(name)
         large.sort(key=lambda name: (-self.demands[name].cost, name))
 
         def fits_after_dropping(count: int) -> bool:
             """Return whether the next domain fits, once the `count` costliest get only one page."""
-            shares = self.renewed.with_costs(dict.fromkeys(large[:count], 1))
+            shares = self.after_renewal.with_costs(dict.fromkeys(large[:count], 1))
             return shares.can_pay_for_one_check(large[count])
 
-        # A binary search for the fewest domains to drop.
+        # The answers for 0, 1, 2… dropped domains run False, …, False, True, …, True. A binary
+        # search finds the first True.
         drop_count = bisect_left(range(len(large)), True, key=fits_after_dropping)  # noqa: FBT003
         return set(large[:drop_count])
 
@@ -150,6 +153,7 @@ class DomainShares:
 
         A check may exceed its domain's allocation, or costly domains would go unchecked from
         mid-period on. It must leave half the allocation of each cheaper domain that is not large.
+        In the module's example, the costlier domain may use 90 - 30 / 2 = 75 searches.
         """
         allocations = self.allocations()
         limit_by_cost: dict[int, float] = {}
@@ -157,12 +161,14 @@ class DomainShares:
         for name, demand in sorted(self.demands.items(), key=lambda entry: entry[1].cost):
             if demand.cost not in limit_by_cost:
                 limit_by_cost[demand.cost] = remaining
-            if demand.cost <= self.ordinary:
+            if demand.cost <= self.default_ceiling:
                 remaining -= allocations[name] / 2
 
         # After a large first check, the user's own and clients' domains may use everything, and
         # the other domains must leave enough for their weekly checks.
-        priority_needs = self.weekly_needs if self.has_agreed else {}
+        priority_needs: Mapping[str, float] = {}
+        if self.had_first_check:
+            priority_needs = self.weekly_needs
         for_others = self.searches - sum(priority_needs.values())
         limits = {}
         for name, demand in self.demands.items():
@@ -180,39 +186,43 @@ class DomainShares:
             return 0
         return shares.limit_by_domain()[domain]
 
-    def waiting(self) -> set[str]:
+    def waiting_for_renewal(self) -> set[str]:
         """Return the domains whose next check has to wait for the renewal.
 
-        Exception: if a domain that is not large would not fit then either, its check runs now, as
-        far as it can.
+        A check that is not large, and would not fit after the renewal either, gains nothing by
+        waiting. It runs now, as far as it can.
         """
         limits = self.limit_by_domain()
-        renewed_limits = self.renewed.limit_by_domain()
+        renewed_limits = self.after_renewal.limit_by_domain()
         waiting = set()
         for name, demand in self.demands.items():
-            runs_anyway = renewed_limits[name] < demand.cost <= self.ordinary
-            if demand.cost > limits[name] and not runs_anyway:
+            is_large = demand.cost > self.default_ceiling
+            fits_after_renewal = demand.cost <= renewed_limits[name]
+            if demand.cost > limits[name] and (is_large or fits_after_renewal):
                 waiting.add(name)
         return waiting
 
     def stretch_by_domain(self) -> dict[str, float]:
         """Return the factor, at least 1, that lengthens each domain's interval to fit the share."""
-        waiting = self.waiting()
+        waiting = self.waiting_for_renewal()
         allocations = self.allocations(without=waiting)
-        renewed_allocations = self.renewed.allocations()
+        renewed_allocations = self.after_renewal.allocations()
         factors = {}
         for name, demand in self.demands.items():
-            # Needing 60 searches with an allocation of 20 gives 3. `_EPSILON` avoids dividing by 0.
+            # Needing 60 searches with an allocation of 20 gives 3.
             factor = demand.need(self.days) / (allocations.get(name, 0) + _EPSILON)
-
-            # The next check is due by the renewal at the latest. A large domain is also due within
-            # one period, before other domains have spent its searches.
-            max_days = demand.days_since_check + self.days
-            if demand.cost > self.ordinary and name not in waiting:
-                max_days = min(max_days, PERIOD_DAYS / MEAN_JITTER_FACTOR)
-
-            # That deadline gives way if even a fresh period's searches need a longer interval.
+            # A check is not put off past its deadline, unless even a fresh period's searches would
+            # need a longer interval.
+            deadline_days = self._max_interval_days(demand, is_waiting=name in waiting)
             renewed_factor = demand.need(PERIOD_DAYS) / (renewed_allocations[name] + _EPSILON)
-            max_factor = max(max_days / demand.interval_days, renewed_factor)
+            max_factor = max(deadline_days / demand.interval_days, renewed_factor)
             factors[name] = round_stretch(min(factor, max_factor))
         return factors
+
+    def _max_interval_days(self, demand: Demand, *, is_waiting: bool) -> float:
+        """Return the days from a domain's last check to the deadline for its next one."""
+        until_renewal = demand.days_since_check + self.days
+        if demand.cost > self.default_ceiling and not is_waiting:
+            # A large domain is due within one period, before other domains have spent its searches.
+            return min(until_renewal, PERIOD_DAYS / MEAN_JITTER_FACTOR)
+        return until_renewal

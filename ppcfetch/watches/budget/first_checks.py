@@ -39,17 +39,19 @@ class RemainingSearches:
     """The cost of the first check from page one."""
     regular: int = 1
     """The cost of each check after the first."""
-    has_begun: bool = False
+    has_agreed_pages: bool = False
     """Whether an agreement has paid for some of the pages so far."""
 
 
 class Start(Enum):
-    """When a first check can start, or which limit (monthly share, daily allowance) prevents it."""
+    """When a first check can start, or why it cannot."""
 
     NOW = auto()
     AFTER_RENEWAL = auto()
     ABOVE_SHARE = auto()
+    """It would not fit even into the user's share of a renewed plan."""
     ABOVE_ALLOWANCE = auto()
+    """It costs more than the searches that one user is allowed in a day."""
 
 
 def estimate_first_check(size: DomainSize, stopped: Check) -> RemainingSearches:
@@ -69,13 +71,15 @@ def estimate_first_check(size: DomainSize, stopped: Check) -> RemainingSearches:
     if may_have_to_restart(stopped, size.now):
         expected += regular
 
-    # It takes an agreement to get a scheduled first check past the default ceiling.
-    has_begun = stopped.reason is CheckReason.SCHEDULE and stopped.pages > size.default_ceiling
+    # Without an agreement, a scheduled first check stops after `default_ceiling` pages.
+    has_agreed_pages = (
+        stopped.reason is CheckReason.SCHEDULE and stopped.pages > size.default_ceiling
+    )
     return RemainingSearches(
         to_continue=min(worst_case, expected),
         to_restart=unread_pages + stopped.pages,
         regular=regular,
-        has_begun=has_begun,
+        has_agreed_pages=has_agreed_pages,
     )
 
 
@@ -91,7 +95,7 @@ def maximum_searches(max_ads: int, running_ads: int | None) -> int:
 class FirstCheckBudget:
     """Decides whether a user's agreed first checks fit, for the scheduler and for forecasts.
 
-    `costs` has the remaining cost by domain, and `per_day` is the user's daily allowance, if any.
+    `costs` has the remaining cost by domain, and `per_day` limits the user's daily searches.
     """
 
     def __init__(
@@ -101,12 +105,12 @@ class FirstCheckBudget:
         self._costs = costs
         self._per_day = per_day or inf
         self._available_now = _available_by_domain(shares, costs)
-        self._available_after_renewal = _available_by_domain(shares.renewed, costs)
+        self._available_after_renewal = _available_by_domain(shares.after_renewal, costs)
         self.cheapest_first = sorted(costs, key=self._sort_key)
 
     def _sort_key(self, domain: str) -> tuple[int, int, int, bool, str]:
         cost = self._costs[domain]
-        return cost.to_continue, cost.to_restart, cost.regular, cost.has_begun, domain
+        return cost.to_continue, cost.to_restart, cost.regular, cost.has_agreed_pages, domain
 
     def limit(self, domain: str, taken: float = 0) -> float:
         """Return the searches that a domain may use now, if other checks have `taken` some."""
@@ -130,12 +134,13 @@ class FirstCheckBudget:
     def keeps_cursor(self, domain: str) -> bool:
         """Return whether a first check keeps its cursor while it waits for the renewal.
 
-        A waiting domain normally has its newest page checked, which discards the cursor. Those
-        checks are skipped to save pages that an agreement has paid for, except for the user's own
-        and clients' domains.
+        Normally it does not: the domain's newest page is checked meanwhile, which discards the
+        cursor. If that would waste pages that an agreement has paid for, the domain goes unchecked
+        instead. The user's own and clients' domains are too important to go unchecked.
         """
-        is_own = domain in self._shares.weekly_needs
-        return self._costs[domain].has_begun and not is_own
+        demand = self._shares.demands.get(domain)
+        is_own = demand is not None and demand.is_own
+        return self._costs[domain].has_agreed_pages and not is_own
 
 
 def _available_by_domain(shares: DomainShares, domains: Iterable[str]) -> dict[str, float]:
@@ -164,11 +169,11 @@ def forecast_first_checks(
         cost = costs[name]
         spent += cost.to_continue
         regular_costs[name] = cost.regular
-        # So far, each weekly check of this domain was counted as one search, for its newest page.
-        # Once the first check is complete, each costs `regular` searches.
+        # `weekly_needs` counts one search per check of this domain, for its newest page. After the
+        # first check, each costs `regular` searches, which leaves less for the next first check.
         added_weekly_needs += shares.weekly_needs.get(name, 0) * (cost.regular - 1)
 
     remaining_shares = replace(
-        shares.with_costs(regular_costs), searches=shares.searches - spent, has_agreed=True
+        shares.with_costs(regular_costs), searches=shares.searches - spent, had_first_check=True
     )
     return starts, remaining_shares

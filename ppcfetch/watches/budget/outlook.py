@@ -16,7 +16,11 @@ from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.checks.billing.domain_size import read_sizes
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, day, duration, number
-from ppcfetch.watches.budget.agreements import FirstCheck, read_first_checks, read_unagreed
+from ppcfetch.watches.budget.agreements import (
+    FirstCheck,
+    read_first_checks,
+    read_watches_without_agreement,
+)
 from ppcfetch.watches.budget.demands import NAME_SEARCHES, read_domain_demands
 from ppcfetch.watches.budget.domain_shares import Demand, DomainShares
 from ppcfetch.watches.budget.first_checks import Start, forecast_first_checks
@@ -194,11 +198,11 @@ def read_outlook(
     shares = read_shares(connection, demands, pace, quota).for_first_check(user_id, quota.days_left)
 
     checks = read_first_checks(connection, partly_read)
-    unagreed_watches = read_unagreed(connection, partly_read)
+    without_agreement = read_watches_without_agreement(connection, partly_read)
     agreed = []
     unagreed = []
     for check in checks:
-        if (user_id, check.domain.name) in unagreed_watches:
+        if (user_id, check.domain.name) in without_agreement:
             unagreed.append(check)
         else:
             agreed.append(check)

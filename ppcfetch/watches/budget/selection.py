@@ -5,7 +5,8 @@ check is considered first. Her ten *repeated checks* follow, as far as her share
 plan allows (see `plan_share`). A `SweepBudget` keeps this account for each user.
 
 The *spare* searches, which nobody's share needs, are common to all users. They pay for optional
-work, such as reading all of a domain's ads where the recent ones would do.
+work, such as reading all of a domain's ads where the recent ones would do. Each selected check
+reduces what is left of them for the next.
 """
 
 from collections import Counter, defaultdict
@@ -24,11 +25,11 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.check_plan import CheckBudget, DueDomain
 from ppcfetch.watches.budget.debts import read_recent_requests
-from ppcfetch.watches.budget.plan_share import Shares
+from ppcfetch.watches.budget.plan_division import Shares
 from ppcfetch.watches.budget.share import DAY, record_deferred_users, watch_key
 from ppcfetch.watches.budget.sweep_budget import ChecksInProgress, SweepBudget
 
-_EXTRA_FRACTION = 0.1
+_OPTIONAL_WORK_FRACTION = 0.1
 """Optional work may use this part of a user's remaining share, if the spare searches are fewer."""
 
 
@@ -52,7 +53,7 @@ class CheckSelection:
         self._days_left = days_left
         self._daily_allowance = daily_allowance
         self._budgets = _read_budgets(connection, shares, days_left)
-        self._spare_left = shares.spare
+        self._spare_left = shares.this_period.spare
         self._selected: dict[DomainName, DueDomain] = {}
 
     def choose(
@@ -60,41 +61,50 @@ class CheckSelection:
     ) -> list[DueDomain]:
         """Return the checks that start or continue now. Call this only once.
 
-        `stopped` has the checks that have stopped at a limit, with an entry for each user who
-        wants the domain checked.
+        `stopped` has the domains whose check has stopped at a limit, once for each user who wants
+        the domain checked.
         """
-        due = [*stopped, *self._read_undeferred(read_due)]
-        if not due:
+        exhausted_users = self._shares.this_period.exhausted_users
+        deferred_users, deferred_watches = self._find_deferred()
+        record_deferred_users(
+            self._connection, deferred_users.union(exhausted_users), self._daily_allowance
+        )
+        newly_due = read_due(skipped_users=exhausted_users, skipped_watches=deferred_watches)
+        candidates = [*stopped, *newly_due]
+        if not candidates:
             return []
-        sizes = read_sizes(self._connection, {check.domain.name for check in due})
+
+        sizes = read_sizes(self._connection, {due.domain.name for due in candidates})
         self._spare_left -= _sum_full_check_pages_left(self._connection)
         for user, agreed in _agreed_first_checks(stopped, sizes).items():
             if user in self._budgets:
                 self._select_first_check(user, agreed, sizes)
-        # A check with no `requests` is already queued for another user, so it is free.
-        free = {check.domain: check for check in due if not check.plan.requests}
-        for check in due:
-            if check.plan.requests and check.user_id in self._budgets:
-                self._select_repeated_check(check, sizes[check.domain.name], depth)
-        return list((free | self._selected).values())
 
-    def _read_undeferred(self, read_due: DueReader) -> list[DueDomain]:
-        """Record the users whose checks have to wait, and return the due checks that need not."""
-        used_up = self._shares.used_up
-        deferred_users = set(used_up)
-        deferred_watches = []
+        already_queued = {}
+        for due in candidates:
+            if not due.plan.requests:  # Another user's check will serve this one, at no cost.
+                already_queued[due.domain] = due
+            elif due.user_id in self._budgets:
+                self._select_repeated_check(due, sizes[due.domain.name], depth)
+        # A domain is checked only once. If it is in both, the selected check wins.
+        by_domain = already_queued | self._selected
+        return list(by_domain.values())
+
+    def _find_deferred(self) -> tuple[set[int], list[str]]:
+        """Return the user IDs and the `watch_key`s of the checks that must await a later round."""
+        users = set()
+        watches = []
         for user, budget in self._budgets.items():
             for name in budget.deferred_domains:
-                deferred_users.add(user)
-                deferred_watches.append(watch_key(user, name))
-        record_deferred_users(self._connection, deferred_users, self._daily_allowance)
-        return read_due(skipped_users=used_up, skipped_watches=deferred_watches)
+                users.add(user)
+                watches.append(watch_key(user, name))
+        return users, watches
 
     def _select_first_check(
         self, user: int, agreed: Sequence[DueDomain], sizes: Mapping[str, DomainSize]
     ) -> None:
         """Select at most one of a user's agreed first checks."""
-        candidates = [check for check in agreed if check.domain not in self._selected]
+        candidates = [due for due in agreed if due.domain not in self._selected]
         shares = self._shares.for_first_check(user, self._days_left)
         left_today = checks_left(self._connection, user, self._daily_allowance)
         budget = self._check_budget(user, left_today)
@@ -119,9 +129,9 @@ class CheckSelection:
             self._spare_left -= max(plan.requests - size.short_check_pages, 0)
 
     def _check_budget(self, user: int, left_today: int | None) -> CheckBudget:
-        own_extra = self._shares.left[user] * _EXTRA_FRACTION
+        part_of_own_share = self._shares.this_period.left[user] * _OPTIONAL_WORK_FRACTION
         return CheckBudget(
-            extra_requests=max(self._spare_left, own_extra, 1),
+            extra_requests=max(self._spare_left, part_of_own_share, 1),
             per_day=self._daily_allowance,
             left_today=left_today,
         )
@@ -150,12 +160,13 @@ def _read_budgets(
         if timedelta(minutes=row.minutes_ago) < DAY:
             spent_today[row.asked_by] += row.requests
 
+    division = shares.this_period
     budgets = {}
-    for user in shares.left.keys() - shares.used_up:
+    for user in division.left.keys() - division.exhausted_users:
         budgets[user] = SweepBudget(
-            shares.domain_shares(user, days_left, shares.spare),
+            shares.domain_shares(user, days_left, division.spare),
             shares.in_progress.get(user, ChecksInProgress()),
-            per_day=(shares.left[user] + shares.spare) / days_left,
+            per_day=(division.left[user] + division.spare) / days_left,
             spent_today=spent_today[user],
         )
     return budgets
@@ -166,7 +177,7 @@ def _agreed_first_checks(
 ) -> dict[int, list[DueDomain]]:
     """Return the stopped first checks that may continue, by user ID."""
     by_user = defaultdict[int, list[DueDomain]](list)
-    for check in stopped:
-        if check.may_continue and sizes[check.domain.name].checked_at is None:
-            by_user[check.user_id].append(check)
+    for due in stopped:
+        if due.may_continue and sizes[due.domain.name].checked_at is None:
+            by_user[due.user_id].append(due)
     return by_user

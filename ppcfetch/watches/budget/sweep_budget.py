@@ -17,18 +17,23 @@ from ppcfetch.checks.billing.price import with_margin
 from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.watches.budget.check_plan import CheckBudget, CheckPlan, DueDomain
 from ppcfetch.watches.budget.domain_shares import Demand, DomainShares
-from ppcfetch.watches.budget.first_checks import FirstCheckBudget, Start, estimate_first_check
+from ppcfetch.watches.budget.first_checks import (
+    FirstCheckBudget,
+    RemainingSearches,
+    Start,
+    estimate_first_check,
+)
 from ppcfetch.watches.budget.fitting import continuation_ceiling, fit_check
 
 
 @dataclass(frozen=True, slots=True)
 class ChecksInProgress:
-    """A summary of a user's large automatic checks that are in progress."""
+    """A user's queued or running automatic checks that are *large* (above the default ceiling)."""
 
     searches: int = 0
     """The searches that those checks may still use."""
     has_first_check: bool = False
-    """Whether one of them is a first check that is neither backing off nor at a limit."""
+    """Whether one of them is a first check that has had no error and waits at no limit."""
 
 
 class SweepBudget:
@@ -36,10 +41,11 @@ class SweepBudget:
 
     A repeated check has to pass two tests:
 
-    - The user has spent fewer than `per_day` searches in the last 24 hours. Only checks that cost
-      no more than this one count. An expensive check was saved up for over days, so 40 searches
-      for one large domain must not delay a domain that costs 1.
-    - The check fits its domain's limit, after the searches that are reserved for other checks.
+    - It fits into what its domain may use of the user's share (`DomainShares.limit_by_domain`),
+      less the searches that are already *reserved* for other checks.
+    - The user has spent fewer than `per_day` searches in the last 24 hours. This test ignores what
+      was spent on costlier checks, because those were saved up for over days: 40 searches for one
+      large domain must not delay a domain that costs 1.
     """
 
     def __init__(
@@ -54,8 +60,8 @@ class SweepBudget:
         self._running = in_progress
         self._per_day = per_day
         self._limit_by_domain = shares.limit_by_domain()
-        self._skipped_domains = shares.waiting()
-        self._spent_by_cost = _group_spending(shares.demands.values(), spent_today)
+        self._skipped_domains = shares.waiting_for_renewal()
+        self._spent_by_cost = _spending_by_check_cost(shares.demands.values(), spent_today)
         # The searches set aside for a running first check, and then for the checks of this sweep.
         self._reserved = 0
         if in_progress.has_first_check:
@@ -70,51 +76,56 @@ class SweepBudget:
         self,
         agreed: Sequence[DueDomain],
         sizes: Mapping[str, DomainSize],
-        first_check_shares: DomainShares,
+        claimable_shares: DomainShares,
         budget: CheckBudget,
     ) -> DueDomain | None:
         """Return the cheapest agreed first check that fits; None if none fits or one is running.
 
-        `first_check_shares` has all the searches that the user could claim; see
+        `claimable_shares` has all the searches that the user could claim; see
         `Shares.for_first_check`.
         """
         due_by_name = {}
-        stopped_checks = {}
         costs = {}
         for due in agreed:
             if due.stopped:
-                name = due.domain.name
-                due_by_name[name] = due
-                stopped_checks[name] = due.stopped
-                costs[name] = estimate_first_check(sizes[name], due.stopped)
-        first_checks = FirstCheckBudget(first_check_shares, costs, budget.per_day)
+                due_by_name[due.domain.name] = due
+                costs[due.domain.name] = estimate_first_check(sizes[due.domain.name], due.stopped)
+        first_checks = FirstCheckBudget(claimable_shares, costs, budget.per_day)
 
-        # One search of today's allowance is enough to start. The whole check might never fit,
-        # because repeated checks keep using the allowance.
-        is_allowance_used_up = budget.left_today == 0
-        started = None
+        affordable = []
         for name in first_checks.cheapest_first:
             start = first_checks.earliest_start(name)
-            if start is Start.AFTER_RENEWAL and first_checks.keeps_cursor(name):
+            if start is Start.NOW:
+                affordable.append(name)
+            elif start is Start.AFTER_RENEWAL and first_checks.keeps_cursor(name):
                 self._skipped_domains.add(name)
-            if start is not Start.NOW:
-                continue
 
+        if self._running.has_first_check:
+            self._reserve_for_first_checks(affordable, costs)
+            return None
+        # One search of today's allowance is enough to start. The whole check might never fit,
+        # because repeated checks keep using the allowance.
+        if budget.left_today == 0:
+            return None
+
+        for position, name in enumerate(affordable):
+            due = due_by_name[name]
             cost = costs[name].to_continue
-            if started is None and not self._running.has_first_check:
-                limit = first_checks.limit(name, taken=self._running.searches)
-                if is_allowance_used_up or cost > limit:
-                    continue
-                due = due_by_name[name]
-                stopped = stopped_checks[name]
-                ceiling = continuation_ceiling(stopped, sizes[name], due.agreed_requests, limit)
-                started = replace(due, plan=CheckPlan(cost, ceiling, continues=stopped))
+            limit = first_checks.limit(name, taken=self._running.searches)
+            if due.stopped and cost <= limit:
+                self._reserve_for_first_checks(affordable[position:], costs)
+                ceiling = continuation_ceiling(due.stopped, sizes[name], due.agreed_requests, limit)
+                return replace(due, plan=CheckPlan(cost, ceiling, continues=due.stopped))
+        return None
 
-            # This check starts now, or is in line behind another. A repeated check of its domain
-            # would replace it, and the pages that it has read would be paid for again.
+    def _reserve_for_first_checks(
+        self, domains: Iterable[str], costs: Mapping[str, RemainingSearches]
+    ) -> None:
+        """Set searches aside for first checks that start now, or are in line behind another."""
+        for name in domains:
+            self._reserved += with_margin(costs[name].to_continue)
+            # A repeated check would replace the first check, whose pages would be paid for again.
             self._skipped_domains.add(name)
-            self._reserved += with_margin(cost)
-        return started
 
     def fit(
         self,
@@ -139,11 +150,12 @@ class SweepBudget:
                 return 0
             return self._shares.available_for(name, cost)
 
+        # `fit_check` weighs checks of different costs, so it gets the function and not one limit.
         candidate = due
         if size.checked_at is None:
             # Only `start_first_check` may continue a first check that has stopped at a limit.
             candidate = replace(due, may_continue=False)
-        reserved = self._reserved_with_running
+        reserved = self._reserved_or_running
         domain_budget = replace(budget, paid_share=limit_for_cost, reserved=reserved)
         plan = fit_check(candidate, size, depth, domain_budget)
         if plan:
@@ -152,7 +164,7 @@ class SweepBudget:
         return plan
 
     @property
-    def _reserved_with_running(self) -> int:
+    def _reserved_or_running(self) -> int:
         """The reserved searches, but at least those that running large checks may still use."""
         return max(self._reserved, self._running.searches)
 
@@ -170,17 +182,18 @@ class SweepBudget:
             return False
 
         reserved = self._reserved
-        is_large = check_cost > self._shares.ordinary
+        is_large = check_cost > self._shares.default_ceiling
         if is_large:
-            reserved = self._reserved_with_running
+            reserved = self._reserved_or_running
         return reserved == 0 or check_cost <= self._limit_by_domain[name] - reserved
 
 
-def _group_spending(demands: Iterable[Demand], spent_today: int) -> Counter[int]:
+def _spending_by_check_cost(demands: Iterable[Demand], spent_today: int) -> Counter[int]:
     """Split the searches of the last 24 hours by the cost of the checks that used them.
 
-    A domain with expensive checks, or with a recent first check, counts with at most one check.
-    All other spending goes under cost 1.
+    If 8 of 11 searches went on a domain whose check costs 5, the result is {5: 5, 1: 3}. A domain
+    with costly checks, or with a recent first check, counts with at most one check. All other
+    spending goes under cost 1.
     """
     spent_by_cost = Counter[int]()
     unassigned = spent_today

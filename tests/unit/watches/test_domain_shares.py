@@ -8,12 +8,12 @@ import pytest
 
 from ppcfetch.watches.budget.domain_shares import Demand, DomainShares
 from ppcfetch.watches.budget.first_checks import RemainingSearches, Start, forecast_first_checks
-from ppcfetch.watches.budget.plan_share import Shares
+from ppcfetch.watches.budget.plan_division import Division
 
 
 def shares_of(searches, costs):
     demands = {str(place): Demand(1 / 1.125, cost) for place, cost in enumerate(costs)}
-    return DomainShares(demands, searches, days=30, ordinary=20)
+    return DomainShares(demands, searches, days=30, default_ceiling=20)
 
 
 @pytest.mark.parametrize(
@@ -44,7 +44,7 @@ def test_only_a_domain_above_the_ceiling_falls_back_and_the_dearest_first():
 
 def test_a_check_that_no_longer_fits_waits_for_the_renewal_and_does_not_fall_back():
     demands = {"small": Demand(1), "dear": Demand(1, 50, days_since_check=9)}
-    shares = DomainShares(demands, 40, days=8, ordinary=20, period_searches=200)
+    shares = DomainShares(demands, 40, days=8, default_ceiling=20, period_searches=200)
 
     assert (shares.too_large(), shares.stretch_by_domain()) == (set(), {"small": 1, "dear": 17})
 
@@ -64,7 +64,7 @@ def test_a_check_that_no_longer_fits_waits_for_the_renewal_and_does_not_fall_bac
 )
 def test_when_the_first_checks_of_rivals_can_start(searches, per_day, expected):
     demands = {"client": Demand(1, 2, is_own=True)}
-    shares = DomainShares(demands, 100, days=14, ordinary=20, period_searches=200)
+    shares = DomainShares(demands, 100, days=14, default_ceiling=20, period_searches=200)
     costs = {f"rival of {cost}": RemainingSearches(cost, cost, 5) for cost in searches}
 
     starts, _shares = forecast_first_checks(shares, costs, per_day)
@@ -83,7 +83,7 @@ def test_when_the_first_checks_of_rivals_can_start(searches, per_day, expected):
     ],
 )
 def test_each_person_keeps_what_they_need_up_to_an_equal_part(used, reserved, expected):
-    shares = Shares.divide(200 - sum(used.values()), {1: 500, 2: 500, 3: 20}, used, reserved)
+    shares = Division.divide(200 - sum(used.values()), {1: 500, 2: 500, 3: 20}, used, reserved)
 
     assert [shares.left[person] for person in (1, 2, 3)] == pytest.approx(expected)
 
@@ -91,7 +91,7 @@ def test_each_person_keeps_what_they_need_up_to_an_equal_part(used, reserved, ex
 def test_each_name_of_a_brand_alert_keeps_a_weekly_search():
     demands = {"six names": Demand(6, is_own=True), "client": Demand(4, 2, 0.25, is_own=True)}
 
-    assert DomainShares(demands, 100, days=28, ordinary=20).weekly_needs == {
+    assert DomainShares(demands, 100, days=28, default_ceiling=20).weekly_needs == {
         "six names": 24,
         "client": 8,
     }
@@ -118,7 +118,7 @@ def test_any_division_keeps_to_the_share_and_to_the_order_of_costs(seed):
     assert all(demands[name].cost >= max(dearest_kept, 21) for name in fallen)
     assert shares.too_large() == set()
     needs = {name: demand.need(shares.days) for name, demand in shares.demands.items()}
-    for parts in (shares.allocations(), replace(shares, has_agreed=True).allocations()):
+    for parts in (shares.allocations(), replace(shares, had_first_check=True).allocations()):
         assert sum(parts.values()) == pytest.approx(min(shares.searches, sum(needs.values())))
         assert all(0 <= parts[name] <= needs[name] for name in needs)
     slowed = {name: part for name, part in shares.allocations().items() if part < needs[name]}
