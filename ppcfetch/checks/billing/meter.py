@@ -26,7 +26,7 @@ from ppcfetch.archive.postgres.quota import count_searches, read_quota
 from ppcfetch.checks.billing.allowance import PAYER_LIMITS, read_allowance
 from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason
 from ppcfetch.checks.permits.hourly_limit import read_hourly_usage
-from ppcfetch.checks.permits.permit_queue import ceiling_of_job, is_automatic, urgency_of_job
+from ppcfetch.checks.permits.job_requests import ceiling_of_job, is_automatic, urgency_of_job
 from ppcfetch.checks.permits.rule import Urgency, user_of
 from ppcfetch.errors import (
     AgreementNeeded,

@@ -54,7 +54,7 @@ class CheckHistory:
             is_retried=True,
         )
 
-    def decide_on_top(self, before: Checkpoint, page: ArchivePage) -> Checkpoint:
+    def decide_whether_to_reread_top(self, before: Checkpoint, page: ArchivePage) -> Checkpoint:
         """At a check's first page, decide whether to skip rereading the top (`leaves_top`).
 
         Skipping is safe if no ad can be missed twice: in a first check, and in a short check whose

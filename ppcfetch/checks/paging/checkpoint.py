@@ -26,6 +26,7 @@ MAX_RESTARTS = 5
 
 _TIME_FIELDS = frozenset({"oldest", "newest", "until", "read_at"})
 _READING_FIELDS = frozenset({"reading", "rereading"})
+_DEFAULT_VALUES = (None, False, 0, Reading())
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,20 +101,37 @@ class Checkpoint:
             value = getattr(self, field.name)
             if isinstance(value, datetime):
                 stored[field.name] = value.isoformat()
-            elif value not in {None, False, Reading()}:  # 0 equals False, so it is omitted too.
+            elif value not in _DEFAULT_VALUES:
                 stored[field.name] = msgspec.to_builtins(value)
         return stored
 
     @property
+    def is_first_pass(self) -> bool:
+        """Whether the check is in pass 0."""
+        return self.lap == 0
+
+    @property
+    def is_unsorted(self) -> bool:
+        """Whether a page was out of order; stored as `dirty`."""
+        return self.dirty
+
+    @property
+    def current_record(self) -> Reading:
+        """The record of the current pass."""
+        if self.is_first_pass:
+            return self.reading
+        return self.rereading
+
+    @property
     def saw_all(self) -> bool:
         """Whether this finished check is certain to have found every ad in the listing."""
-        if not self.whole or self.dirty:
+        if not self.whole or self.is_unsorted:
             return False
         if self.lap_pages != 1:  # Ads can move between two pages. Only one page is a snapshot.
             return False
-        if self.lap == 0:
+        if self.is_first_pass:
             return True
-        # A later pass that has caught up has copied its start time to `reading`.
+        # `notes` copies the start time of a later pass to `reading` once that pass has caught up.
         return self.reading.top_read_at == self.rereading.top_read_at
 
     @property
@@ -131,7 +149,8 @@ class Checkpoint:
     def restart(self) -> Checkpoint:
         """Return the start of the same pass, after the archive has rejected its cursor.
 
-        The pass keeps its number and its range, and forgets its position and its record.
+        The pass keeps its number and its range. All fields that are not listed here are reset: its
+        position, its record, and how to send the next requests.
         """
         start = Checkpoint(
             until=self.until,
@@ -142,19 +161,19 @@ class Checkpoint:
             restarts=self.restarts + 1,
             rejected_after=self.lap_pages,
         )
-        if self.lap == 0:
+        if self.is_first_pass:
             return start
         # Restarting a later pass does not undo what happened in pass 0.
         return replace(start, reading=self.reading, is_held_up=self.is_held_up)
 
-    def from_the_top(self) -> Checkpoint:
+    def restart_at_new_source(self) -> Checkpoint:
         """Like `restart`, but after a change of provider, which does not count as a restart."""
         return replace(self.restart(), restarts=self.restarts, rejected_after=0)
 
     def finish(self, *, has_fault: bool = False) -> Checkpoint:
         """Return the checkpoint that ends the check here. A fault in pass 0 leaves a gap."""
         reading = self.reading
-        if has_fault and self.lap == 0:
+        if has_fault and self.is_first_pass:
             reading = replace_struct(reading, end=ListingEnd.FAULT)
         return replace(self, cursor=None, ended=True, reading=reading)
 

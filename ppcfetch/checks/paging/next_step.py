@@ -10,6 +10,7 @@ A run of a job may send just one request, so earlier responses are remembered in
 - `checkpoint.is_repeat`: a full page came without a cursor. Its ads were stored.
 - `job.wait_reason`: what was wrong with the last response, if it had nothing to store.
 - `checkpoint.is_old`: the check has paused for so long that its cursor may have expired.
+- `checkpoint.restarted`: the check has already discarded a cursor and begun again.
 
 The *top* is the listing's first page. A *provider* is a paid service that reads the archive for us.
 """
@@ -137,7 +138,7 @@ def decide_next_step(state: PagingState, response: Response) -> Step:
     if state.has_foreign_cursor:
         continues_listing = response.ads and keeps_order(state.checkpoint, response)
         if not continues_listing:
-            return StartFromTop(state.checkpoint.from_the_top())
+            return StartFromTop(state.checkpoint.restart_at_new_source())
     if is_empty(response):
         return _after_empty_page(state, response)
     # A full page that should have a cursor, but has none, is requested once more.
@@ -155,7 +156,7 @@ def _accept_page(state: PagingState, page: ArchivePage) -> Store:
     """Store a page and advance the checkpoint. A page that is out of order gets a warning."""
     before = state.checkpoint
     if state.history:
-        before = state.history.decide_on_top(before, page)
+        before = state.history.decide_whether_to_reread_top(before, page)
     if not keeps_order(before, page):
         warning = f"page {state.job.pages + 1} is not ordered by when its ads were last shown"
         page = replace(page, warnings=(*page.warnings, warning))
@@ -178,7 +179,8 @@ def _store_and_repeat(state: PagingState, page: ArchivePage) -> Store:
     checkpoint = replace(state.checkpoint, is_repeat=True, is_old=False, provider=None)
     if checkpoint.cursor:
         checkpoint = replace(checkpoint, provider=state.provider)
-    if checkpoint.lap_pages == 0:
+    is_first_page = checkpoint.lap_pages == 0
+    if is_first_page:
         # The newest time on the first stored page decides how far back the next check must read.
         checkpoint = replace(checkpoint, newest=newest_on(page))
     return Store(replace(page, warnings=()), checkpoint)
@@ -226,7 +228,7 @@ def _after_failure(state: PagingState, error: Failure) -> Step:
         cause = error.__cause__
 
     if state.has_foreign_cursor and isinstance(cause, Permanent | ArchiveUnavailable):
-        return StartFromTop(state.checkpoint.from_the_top())
+        return StartFromTop(state.checkpoint.restart_at_new_source())
     if isinstance(error, ArchiveRejected) and state.checkpoint.may_restart:
         return StartFromTop(state.checkpoint.restart())
     may_blame_cursor = state.may_have_expired and not state.probes_top
@@ -241,28 +243,31 @@ def _after_failure(state: PagingState, error: Failure) -> Step:
 def _after_old_cursor_failed(state: PagingState, error: Failure) -> Step:
     """Distinguish an expired cursor from an outage, which must not discard the check's progress.
 
-    1. The cursor fails, and is tried again.
-    2. The cursor fails again: CURSOR_FAILS, so the next request probes the top of the list.
-    3. The top answers: TOP_ANSWERS. If the top fails too, the source is down: back to step 2.
-    4. The cursor still fails, and is given up.
-
-    Unreadable responses are billed, so the cursor is given up at the second, without a probe.
+    The cursor is tried twice, and then the top. If the top answers, the cursor gets a last try. If
+    the top fails too, the source is down, so the cursor and the top keep being tried in turn.
     """
-    if isinstance(error, Permanent) and not is_retrying(state.job):
-        # The queue fails a job that has the same message twice in a row. If the first page is
-        # unreadable too after a restart, its message must differ, or it would get no retry.
-        message = f"{error}, at the page where the check had stopped"
-        return AskAgain(ArchiveUnavailable(message, reason=WaitReason.UNREADABLE))
-    if isinstance(error, Permanent) or state.job.wait_reason is WaitReason.TOP_ANSWERS:
+    if isinstance(error, Permanent):
+        return _after_unreadable_page(state, error)
+    if state.job.wait_reason is WaitReason.TOP_ANSWERS:  # That was the cursor's last try.
         return StartFromTop(state.checkpoint.restart())
     is_first_failure = not state.job.error  # `attempts` does not grow while the breaker is open.
     if is_first_failure:
         return AskAgain(error)
 
-    # Step 2: report the same failure, with the reason that makes the next request probe the top.
+    # Report the same failure, with the reason that makes the next request probe the top.
     message, delay = str(error), error.retry_after
     if isinstance(error, ArchiveThrottled):
         return AskAgain(
             ArchiveThrottled(message, retry_after=delay, reason=WaitReason.CURSOR_FAILS)
         )
     return AskAgain(ArchiveUnavailable(message, retry_after=delay, reason=WaitReason.CURSOR_FAILS))
+
+
+def _after_unreadable_page(state: PagingState, error: Permanent) -> Step:
+    """Give an old cursor up at its second unreadable response, since these are billed."""
+    if not is_retrying(state.job):
+        # The queue fails a job that has the same message twice in a row. If the first page is
+        # unreadable too after a restart, its message must differ, or it would get no retry.
+        message = f"{error}, at the page where the check had stopped"
+        return AskAgain(ArchiveUnavailable(message, reason=WaitReason.UNREADABLE))
+    return StartFromTop(state.checkpoint.restart())

@@ -11,8 +11,9 @@ stored ads reported as unseen.
 If ads move as fast as the check reads, it gives up. The ads that it missed were shown after it
 began, so the domain's next check finds them.
 
-An interrupted check (`is_held_up`) may have missed hours or weeks of showings. It reads the first
-page again, and goes on only if that page shows that a few more will catch up.
+Later passes are *limited* (`is_held_up`) if catching up could cost too much: after an interruption
+of hours or weeks, or when a check at a paid provider had meant not to reread the top. A limited
+pass reads the first page again, and goes on only if a few more pages will catch up.
 """
 
 from collections.abc import Sequence
@@ -64,23 +65,26 @@ def checkpoint_after(
     after = _advance_within_pass(before, page, read_at=times.received_at)
     after = note_page(before, after, page, times, found=found)
 
-    # A limited later pass goes on only while it is useful, and its end is within reach.
-    if after.is_held_up and after.lap > 0 and not after.ended:
-        ad_count = found
-        if after.whole and page.total:  # Most ads may have moved to the top before they were found.
-            ad_count = max(found, page.total.middle)
+    is_limited_pass = after.is_held_up and not after.is_first_pass
+    if is_limited_pass and not after.ended:
+        ad_count = _estimate_ad_count(after, page, found)
         affordable_pages = min(_catch_up_pages_left(total_pages, ad_count), searches_left)
-        is_worthwhile = after.reading.may_lack_running_ads and not after.dirty
+        is_worthwhile = after.reading.may_lack_running_ads and not after.is_unsorted
         is_in_reach = _estimate_pages_left(after, page) <= affordable_pages
-        if is_worthwhile and is_in_reach:
-            return after
-        return replace(after, ended=True)
+        return replace(after, ended=not (is_worthwhile and is_in_reach))
 
     if _cannot_catch_up(after, total_pages, found):
         return after
     if _needs_another_pass(after):
         return _start_next_pass(after)
     return after
+
+
+def _estimate_ad_count(after: Checkpoint, page: ArchivePage, found: int) -> int:
+    reads_whole_listing = after.whole
+    if reads_whole_listing and page.total:  # Most ads may have moved up before they were found.
+        return max(found, page.total.middle)
+    return found
 
 
 def _advance_within_pass(
@@ -101,18 +105,19 @@ def _advance_within_pass(
     else:
         oldest = listed_back_to(page.ads)
 
-    # `until` is the time back to which the pass reads. None means the end of the listing.
-    until = before.until
-    is_unsorted = before.dirty or not keeps_order(before, page)
-    if is_unsorted:  # A wanted ad could be on any page.
-        until = None
-    is_far_enough = until is not None and oldest is not None and oldest < until
+    # A pass loses its cut-off time, and so reads to the end of the listing, in two cases: a wanted
+    # ad could be on any page, or the first pass has got to the end anyway.
+    is_unsorted = before.is_unsorted or not keeps_order(before, page)
+    cut_off = before.until
+    is_past_cut_off = cut_off is not None and oldest is not None and oldest < cut_off
+    is_far_enough = is_past_cut_off and not is_unsorted
+    has_read_everything = before.is_first_pass and is_listing_end and not is_far_enough
+    if is_unsorted or has_read_everything:
+        cut_off = None
 
     reads_whole_listing = before.whole
-    if before.lap == 0:
-        if is_listing_end and not is_far_enough:  # The check has read everything.
-            until = None
-        reads_whole_listing = until is None
+    if before.is_first_pass:
+        reads_whole_listing = cut_off is None
 
     # Brent's cycle detection: a cursor is remembered whenever the page count is a power of two. Any
     # cycle of cursors then meets that cursor within two rounds, however long the listing is.
@@ -125,7 +130,7 @@ def _advance_within_pass(
         mark=remembered_cursor,
         oldest=oldest or before.oldest,
         newest=newest,
-        until=until,
+        until=cut_off,
         lap_pages=pages_in_pass,
         read_at=read_at,
         whole=reads_whole_listing,
@@ -171,7 +176,7 @@ def _estimate_pages_left(after: Checkpoint, page: ArchivePage) -> float:
 
 
 def _catch_up_pages_left(total_pages: int, ad_count: int) -> int:
-    """Return how many more pages an interrupted check may read, after `total_pages`."""
+    """Return how many more pages a limited pass may read, after `total_pages`."""
     filled_pages = ceil(ad_count / PAGE_SIZE)
     extra_pages = min(max(_CATCH_UP_PAGES, filled_pages // 10), ceil(filled_pages / 2))
     return filled_pages + extra_pages - total_pages
@@ -201,14 +206,14 @@ def _needs_another_pass(after: Checkpoint) -> bool:
     if not after.ended or after.lap == MAX_EXTRA_PASSES:
         return False
     # A one-page pass has missed nothing, and an unsorted listing has no top to catch up with.
-    if after.lap_pages == 1 or after.dirty:
+    if after.lap_pages == 1 or after.is_unsorted:
         return False
     # A further pass would catch up with this one, but not with the ads that this one has missed.
     if after.rereading.end is ListingEnd.FAULT:
         return False
     if _may_skip_top(after) and not after.reading.may_lack_running_ads:
         return False
-    if after.lap == 0:  # The next pass needs a time back to which it reads.
+    if after.is_first_pass:  # The next pass needs a time back to which it reads.
         return after.newest is not None or after.until is not None
     # Many ads may share the newest time and fill several pages. If that time is unchanged, the last
     # pass saw them all. A top without dates counts as unchanged, or passes would never end.

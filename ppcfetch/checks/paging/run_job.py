@@ -5,7 +5,7 @@ When a user looks up a domain, a worker calls `run_job`. It requests a page, let
 the next. Prefetching would hide the write time, but a crash would then repeat two requests.
 
 Ads move to the listing's first page (the *top*) while a check reads, so the check may read from the
-top more than once. Each such reading is a *pass*, and `Checkpoint.lap` is its number, from 0.
+top more than once. Each such reading is a *pass*.
 """
 
 from collections.abc import Callable, Generator, Iterator
@@ -128,16 +128,17 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
 
     if provider:
         read_history = provider.read_history
-    load_history = partial(retry_while_leased, run, clock, partial(read_history, task))
+
+    def load_history() -> CheckHistory:
+        return retry_while_leased(run, clock, lambda: read_history(task))
+
     history = load_history()
     query = Query(task.domain, expects_ads=checkpoint.until is not None)
-    checkpoint = _adapt_checkpoint(checkpoint, provider, history)
+    checkpoint = _resume_checkpoint(checkpoint, provider, history)
 
     while True:
         job = run.lease.job
-        state = PagingState(job, checkpoint, is_advertiser=bool(task.domain.advertiser_id))
-        if provider:
-            state = replace(state, provider=provider.name, history=history)
+        state = _state_before_request(job, task, checkpoint, history=history, provider=provider)
         is_first_request = not (history.was_checked or history.had_ads or job.pages)
         request = replace(query, repeats_if_empty=is_first_request)
 
@@ -169,6 +170,20 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
                 yield progress
 
 
+def _state_before_request(
+    job: Job,
+    task: CheckTask,
+    checkpoint: Checkpoint,
+    *,
+    history: CheckHistory,
+    provider: Provider | None,
+) -> PagingState:
+    state = PagingState(job, checkpoint, is_advertiser=bool(task.domain.advertiser_id))
+    if provider:
+        return replace(state, provider=provider.name, history=history)
+    return state
+
+
 def _state_after_response(
     state: PagingState, history: CheckHistory, provider: Provider | None, sent_at: datetime | None
 ) -> PagingState:
@@ -191,7 +206,7 @@ def _page_limit(task: CheckTask, first_check_limit: int | None, *, is_billed: bo
     return task.max_pages
 
 
-def _adapt_checkpoint(
+def _resume_checkpoint(
     stored: Checkpoint, provider: Provider | None, history: CheckHistory
 ) -> Checkpoint:
     """Adjust a stored checkpoint to what has changed since the job last ran."""
@@ -225,7 +240,7 @@ def _send_request(
         # Pass the checkpoint along, because a restart from the first page has not been stored yet.
         raise NoPermit(state.checkpoint.to_json()) from None
     except AgreementNeeded, AllowanceUsed:
-        if state.checkpoint.is_held_up and state.checkpoint.lap > 0:
+        if state.checkpoint.is_held_up and not state.checkpoint.is_first_pass:
             return None
         raise
     except (Permanent, ArchiveUnavailable, ArchiveThrottled) as failure:
@@ -252,9 +267,9 @@ def _store_page(
 def _is_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> bool:
     """Return whether the paging would never end. Raises: ArchiveChanged if it has found no ad.
 
-    A check may reread its first pages in a later pass, so pages without a new ad are normal. But if
-    the last new ad came on page 10, a pass that is still going after 12 pages (`lap_pages`) is
-    endless. The counts come from the database, because a run may end after any page.
+    A later pass rereads pages, so pages without a new ad are normal. But if the check found its
+    last new ad on page 10, all its ads fit on 10 pages. A pass that is still going after 12 pages
+    is therefore endless. The counts come from the database, because a run may end after any page.
     """
     is_cycle = before.is_cycle(after.cursor) and not after.is_repeat
     page_of_last_new_ad = progress.job.pages - progress.barren
@@ -269,8 +284,9 @@ def _is_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> bo
 
 def _enforce_page_limit(job: Job, checkpoint: Checkpoint, max_pages: int | None) -> None:
     """Raise AgreementNeeded if the job has read `max_pages` and its first pass is unfinished."""
-    is_first_pass = checkpoint.lap == 0
-    has_more = is_first_pass and checkpoint.cursor is not None and not checkpoint.is_repeat
+    has_more = (
+        checkpoint.is_first_pass and checkpoint.cursor is not None and not checkpoint.is_repeat
+    )
     if has_more and max_pages is not None and job.pages >= max_pages:
         message = "there are many more ads: the rest is read when somebody asks for it"
         raise AgreementNeeded(message)

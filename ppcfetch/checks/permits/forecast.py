@@ -52,7 +52,10 @@ class Forecast:
 
 
 def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
-    """Return an active job's forecast; None if the rate limit is not what the job waits for."""
+    """Return a job's forecast; None unless the rate limit decides how long it waits.
+
+    The job may instead wait for a worker, for tomorrow's budget or for the end of an outage.
+    """
     limits = read_pace_limits(connection)
     if limits is None or not limits.search_rate:  # There is no rate limit.
         return None
@@ -106,12 +109,13 @@ def _time_for(count: PermitCount, queue: PermitQueue, pace: Pace, token_time: fl
     """
     # The bucket was empty at the last permit, and when the first job had to queue.
     first_queued_at = min(job.due_at.timestamp() for job in queue.jobs.values())
-    empty_at = max(queue.turns.last, first_queued_at)
+    last_permit_at = queue.turns.last
+    empty_at = max(last_permit_at, first_queued_at)
     seconds_since_empty = max(queue.now - empty_at, 0)
 
-    # `refill` tokens restore the reserve for look-ups, and only further tokens become permits. So
-    # the bucket holds at most one token more than that, or it would have granted a permit.
+    # The first `refill` tokens restore the reserve for urgent jobs, and the others become permits.
     tokens_needed = count.refill + count.granted
+    # The bucket has gained at most the reserve and one token, or a job would have got a permit.
     seconds_filled = min(seconds_since_empty, (count.refill + 1) * token_time)
     wait = pace.time_for(tokens_needed) - timedelta(seconds=seconds_filled)
     return max(wait, pace.wait)  # Nothing is sent before a block or other suspension has ended.
@@ -121,18 +125,19 @@ def _add_provider_waits(forecast: Forecast, waits: RoomWaits, room: Room, need: 
     """Add a provider's response times, and the waits for its hourly limit and its plan."""
     # `waits` comes from a simulation, which stops early if the queue is long or the plan runs out.
     # For a search that it has not reached, assume that no job passes another.
-    next_wait = waits.next
+    next_wait = waits.until_next_search
     if next_wait is None:
         next_wait = room.hour.wait_for(forecast.ahead + 1, need.urgency)
 
     searches = waits.searches
-    last_wait = waits.end
+    last_wait = waits.until_last_search
     if last_wait is None:
         searches = max(searches, forecast.requests)
         if waits.exceeds_plan:
             searches = max(searches, room.plan_left + 1)
         last_wait = room.hour.wait_for(searches, Urgency.BACKGROUND)
 
+    # The slowest of three decides: our rate limit, the provider's limits, and its response times.
     forecast = replace(
         forecast,
         next=max(forecast.next, next_wait, forecast.ahead * _PROVIDER_REQUEST_TIME),
@@ -141,12 +146,12 @@ def _add_provider_waits(forecast: Forecast, waits: RoomWaits, room: Room, need: 
     )
 
     # Add the reasons for the wait, so that the site can explain it.
-    if room.is_worth_waiting(need) and 0 < room.free_for(need.urgency) < need.searches:
+    fits_only_partly = 0 < room.free_for(need.urgency) < need.searches
+    if fits_only_partly and room.is_worth_waiting(need):
         forecast = replace(forecast, needs_room_for=need.searches)
-    if waits.exceeds_plan and waits.next is None:  # The plan runs out before the job's next search.
+    plan_runs_out_first = waits.exceeds_plan and waits.until_next_search is None
+    if plan_runs_out_first:
         return replace(forecast, waits_for_plan=True)
     if last_wait:
         forecast = replace(forecast, hourly_limit=room.hour.limit)
-    if waits.requester is not None:
-        forecast = replace(forecast, pause=waits.requester)
-    return forecast
+    return replace(forecast, pause=waits.until_requester_sends or timedelta(0))

@@ -6,15 +6,17 @@ late start never causes a burst. If it is not the job's turn, the job frees its 
 permit queue. That wait counts neither as an attempt nor as running time. `Gate.wake_next` wakes the
 job when its turn has come, and `rule` puts the user's look-up first.
 
-Permits come from token buckets in Redis. The interactive pool may use all tokens, while the bulk
-pool must leave a reserve. Without Redis no job can be woken, so jobs wait in their threads.
+Permits come from a token bucket in Redis. Each is taken in the name of a worker pool: the
+interactive pool may use all tokens, while the bulk pool must leave a reserve. Without Redis no job
+can be woken, so jobs wait in their threads.
 
 Jobs keep their positions while the archive blocks us. A priority class whose daily request budget
 is used up is skipped.
 
 A *provider* is a paid service that searches for us. Two further rules apply there:
 
-- A job is skipped unless the provider's limits have *room* for its searches; see `room`.
+- The searches that the provider still allows, its *room*, are set aside for as many jobs as they
+  suffice for. The other jobs are skipped.
 - A running job sleeps through the short gap between two searches in its thread, unless a job in the
   queue goes before it. If it freed the thread, more checks would start, and all would be slow and
   cost more.
@@ -47,7 +49,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.ports import Publisher
 
-type Acquire = Callable[[Pool], Permit | timedelta]
+type TakeToken = Callable[[Pool], Permit | timedelta]
 """The rate limiter's `acquire` method, which also applies blocks and the daily budget."""
 
 POLL_DELAY_AFTER_WAKE = timedelta(seconds=0.1)
@@ -61,7 +63,7 @@ MAX_POLL_DELAY = timedelta(seconds=5)
 """The queue is polled at least this often, since a cooldown can be lifted or a pool can resume."""
 WAKE_BATCH_SIZE = 32
 """The most jobs woken per poll. While this many permits are free, no job has to wait."""
-_MAX_PASSED_JOBS = 200
+_DEEP_READ_JOBS = 200
 """How far down each requester's queue to look for a check that fits a provider's room."""
 
 _VERIFICATION = PermitRequest(0, OPERATOR, "verification", Urgency.BACKGROUND)
@@ -76,49 +78,57 @@ class Gate:
         self.buckets = buckets
         self._limits = limits
 
-    def acquire(self, job: Job, acquire: Acquire) -> Permit | timedelta:
+    def acquire(self, job: Job, take_token: TakeToken) -> Permit | timedelta:
         """Return the job's permit, or how long to wait in its thread.
 
-        The gate only decides on the turn. The permit itself comes from the rate limiter, whose
-        method is passed as `acquire`.
+        The gate only decides whose turn it is. It gets the permit itself from `take_token`.
         Raises: NoPermit if the job has to wait in the permit queue.
         """
         try:
             with translate_db_errors():
+                free = None  # It stays None if Redis is unavailable, too.
                 # Billed searches always use the queue, which applies the provider's quota.
                 if self._limits.is_billed or has_waiting_jobs(self._database):
-                    free = self.buckets.free()  # None if Redis is unavailable.
-                    if free:
-                        if self._needs_long_wait(free[Pool.INTERACTIVE]):
-                            raise NoPermit
-                        queue = self._read_queue([job.id])
-                        return self._acquire_in_turn(queue, job.id, free, acquire)
+                    free = self.buckets.free()
+                if free:
+                    return self._acquire_through_queue(job, free, take_token)
         except DatabaseUnavailable:
             return DATABASE_DOWN_DELAY
 
-        # Either nobody else waits, or Redis is unavailable.
         if self._limits.is_billed:
             return _REDIS_DOWN_DELAY  # Only Redis keeps all workers' searches apart.
-        permit_or_delay = acquire(job.pool)
+        return self._acquire_directly(job, take_token)
+
+    def _acquire_through_queue(
+        self, job: Job, free: Mapping[Pool, FreePermits], take_token: TakeToken
+    ) -> Permit | timedelta:
+        if self._needs_long_wait(free[Pool.INTERACTIVE]):  # Even the reserve is used up.
+            raise NoPermit
+        queue = self._read_queue([job.id])
+        return self._acquire_in_turn(queue, job.id, free, take_token)
+
+    def _acquire_directly(self, job: Job, take_token: TakeToken) -> Permit | timedelta:
+        """Ask the rate limiter at once, because no other job waits or Redis is unavailable."""
+        permit_or_delay = take_token(job.pool)
         if isinstance(permit_or_delay, Permit):
             return permit_or_delay
         if self.buckets.free() is None:  # Without Redis, nothing could wake the job from the queue.
             return permit_or_delay
         raise NoPermit
 
-    def acquire_without_job(self, acquire: Acquire) -> Permit | timedelta:
+    def acquire_without_job(self, take_token: TakeToken) -> Permit | timedelta:
         """Return a permit for a probe of the archive, in the operator's turn, or a retry delay."""
         free = self.buckets.free()
         if free is None:
-            return acquire(Pool.BULK)
+            return take_token(Pool.BULK)
         with translate_db_errors():
             queue = self._read_queue()
         queue = replace(queue, requests=[*queue.requests, _VERIFICATION])
         try:
-            return self._acquire_in_turn(queue, _VERIFICATION.job, free, acquire)
+            return self._acquire_in_turn(queue, _VERIFICATION.job, free, take_token)
         except NoPermit:
-            _first_request, bucket = next(queue.order())
-            return max(free[bucket].wait, POLL_DELAY_AFTER_WAKE)
+            _first_request, pool = next(queue.order())
+            return max(free[pool].wait, POLL_DELAY_AFTER_WAKE)
 
     def wake_next(self, publisher: Publisher) -> timedelta | None:
         """Wake the jobs for which permits are free, and return the delay until the next poll.
@@ -135,8 +145,8 @@ class Gate:
                 self.buckets.record_waiting(list(Pool))
                 return min(free[Pool.INTERACTIVE].wait, MAX_POLL_DELAY)
             queue = self._read_queue()
-            if _is_front_too_large(queue):
-                queue = self._read_queue(depth=_MAX_PASSED_JOBS)
+            if _fits_no_front_job(queue):  # A smaller check further back may fit.
+                queue = self._read_queue(depth=_DEEP_READ_JOBS)
         return self._wake_front(queue, free, publisher)
 
     def _wake_front(
@@ -150,16 +160,17 @@ class Gate:
                 waiting_pools.add(Pool(job.pool))
         self.buckets.record_waiting(waiting_pools)
 
-        contenders = _with_room(queue)
+        contenders = _keep_jobs_that_fit(queue)
         if not contenders.requests:
-            if waiting_pools and _is_room_reserved(queue):
+            if waiting_pools and _has_searches_set_aside(queue):
                 return _POLL_DELAY_BEHIND_CHECK
             return MAX_POLL_DELAY
 
-        due_ids = [request.job for request, _bucket in _grantable_now(contenders, free)]
+        due_ids = [request.job for request, _pool in _grantable_now(contenders, free)]
         if not due_ids:  # The first in line is background work, which must leave the reserve.
             return min(free[Pool.BULK].wait, MAX_POLL_DELAY)
 
+        # A job that is `admitted` has been offered to the workers already.
         sleeping_ids = [job_id for job_id in due_ids if not queue.jobs[job_id].admitted]
         if sleeping_ids:
             with translate_db_errors(), self._database.begin() as connection:
@@ -168,29 +179,33 @@ class Gate:
         return POLL_DELAY_AFTER_WAKE
 
     def _acquire_in_turn(
-        self, queue: PermitQueue, job_id: int, free: Mapping[Pool, FreePermits], acquire: Acquire
+        self,
+        queue: PermitQueue,
+        job_id: int,
+        free: Mapping[Pool, FreePermits],
+        take_token: TakeToken,
     ) -> Permit | timedelta:
-        """Call `acquire` if the job is far enough ahead in the queue; else raise NoPermit."""
-        contenders = _with_room(queue, job_id)
+        """Take a permit if the job is far enough ahead in the queue; else raise NoPermit."""
+        contenders = _keep_jobs_that_fit(queue, job_id)
         # With plenty of free permits, ignore the jobs ahead of this one.
         if free[Pool.BULK].permits >= WAKE_BATCH_SIZE:
             own_requests = [request for request in contenders.requests if request.job == job_id]
             contenders = replace(queue, requests=own_requests)
-        for request, bucket in _grantable_now(contenders, free):
+        for request, pool in _grantable_now(contenders, free):
             if request.job == job_id:
-                return self._take_permit(queue, request, bucket, acquire)
+                return self._take_permit(queue, request, pool, take_token)
 
         # No permit is free for the job. Only the first in line may wait for one in its thread.
         if contenders.requests:
-            first_request, bucket = next(contenders.order())
-            if first_request.job == job_id and not self._needs_long_wait(free[bucket]):
-                return free[bucket].wait
+            first_request, pool = next(contenders.order())
+            if first_request.job == job_id and not self._needs_long_wait(free[pool]):
+                return free[pool].wait
         raise NoPermit
 
     def _take_permit(
-        self, queue: PermitQueue, request: PermitRequest, bucket: Pool, acquire: Acquire
+        self, queue: PermitQueue, request: PermitRequest, pool: Pool, take_token: TakeToken
     ) -> Permit | timedelta:
-        permit_or_delay = acquire(bucket)
+        permit_or_delay = take_token(pool)
         if isinstance(permit_or_delay, Permit):
             with suppress(DatabaseUnavailable), translate_db_errors():
                 record_permit(self._database, queue, request)
@@ -198,7 +213,7 @@ class Gate:
 
         # Queue only if the bucket is empty. Otherwise the job would be woken again immediately.
         free = self.buckets.free()
-        if free and self._needs_long_wait(free[bucket]):
+        if free and self._needs_long_wait(free[pool]):
             raise NoPermit
         return permit_or_delay
 
@@ -217,26 +232,26 @@ class Gate:
             return read_permit_queue(connection, self._limits, job_ids, depth=depth)
 
 
-def _is_room_reserved(queue: PermitQueue) -> bool:
+def _has_searches_set_aside(queue: PermitQueue) -> bool:
     """Return whether any job has been given a part of a provider's room."""
     if queue.room is None:
         return False
-    searches_by_job = queue.room.divide(queue.needs.values())
+    searches_by_job = queue.room.set_aside(queue.needs.values())
     return len(searches_by_job) > 0
 
 
-def _is_front_too_large(queue: PermitQueue) -> bool:
+def _fits_no_front_job(queue: PermitQueue) -> bool:
     """Return whether a provider has room, but too little for any job at the queue's front."""
-    if queue.room is None or _is_room_reserved(queue):
+    if queue.room is None or _has_searches_set_aside(queue):
         return False
     return any(queue.room.free_for(need.urgency) for need in queue.needs.values())
 
 
-def _with_room(queue: PermitQueue, job_id: int | None = None) -> PermitQueue:
+def _keep_jobs_that_fit(queue: PermitQueue, job_id: int | None = None) -> PermitQueue:
     """Keep the requests of waiting jobs, and of `job_id`, for which a provider has room."""
     if queue.room is None:
         return queue
-    searches_by_job = queue.room.divide(queue.needs.values())
+    searches_by_job = queue.room.set_aside(queue.needs.values())
     requests = []
     for request in queue.requests:
         if request.job not in searches_by_job:
@@ -249,10 +264,12 @@ def _with_room(queue: PermitQueue, job_id: int | None = None) -> PermitQueue:
 def _grantable_now(
     queue: PermitQueue, free: Mapping[Pool, FreePermits]
 ) -> Iterator[tuple[PermitRequest, Pool]]:
-    """Yield the permit requests at the queue's front, with their buckets, while permits last."""
-    for ahead, (request, bucket) in enumerate(islice(queue.order(), WAKE_BATCH_SIZE)):
-        if ahead >= free[bucket].permits:
+    """Yield the permit requests at the queue's front, with their pools, while permits last."""
+    for ahead, (request, pool) in enumerate(islice(queue.order(), WAKE_BATCH_SIZE)):
+        if ahead >= free[pool].permits:
             return
-        yield request, bucket
-        if request.urgency is Urgency.BACKGROUND and bucket is Pool.INTERACTIVE:
-            return  # No job may overtake background work's guaranteed turn, even with permits free.
+        yield request, pool
+        # Every tenth permit is guaranteed to background work, and may come out of the reserve. The
+        # jobs behind it must wait until it is taken, or they could take its token first.
+        if request.urgency is Urgency.BACKGROUND and pool is Pool.INTERACTIVE:
+            return

@@ -8,14 +8,15 @@ requester. The rest, its *backlog*, can be thousands of jobs, so they are only c
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
 
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection
 
 from ppcfetch.archive.pace import PaceLimits
 from ppcfetch.checks.billing.page_count import read_lengths
 from ppcfetch.checks.lifecycle.check import CHECK_JOB
-from ppcfetch.checks.permits.permit_queue import PermitQueue, ceiling_of_job
+from ppcfetch.checks.permits.front_jobs import FrontJob
+from ppcfetch.checks.permits.job_requests import ceiling_of_job
+from ppcfetch.checks.permits.permit_queue import PermitQueue
 from ppcfetch.checks.permits.rule import PermitRequest, Urgency, user_of
 from ppcfetch.infrastructure.database.sql import run_sql
 
@@ -49,8 +50,8 @@ class Work:
         return self.urgency is not Urgency.BACKGROUND
 
     @property
-    def request(self) -> PermitRequest:
-        """The first request, which is the only one unless the job `is_urgent`."""
+    def first_request(self) -> PermitRequest:
+        """The only request of background work. An urgent job may have more."""
         return self.requests[0]
 
 
@@ -66,7 +67,7 @@ def read_admitted_checks(connection: Connection) -> Sequence[int]:
 
 
 def read_work(
-    connection: Connection, queue: PermitQueue, limits: PaceLimits, target: Row[Any] | None = None
+    connection: Connection, queue: PermitQueue, limits: PaceLimits, target: FrontJob | None = None
 ) -> dict[int, Work]:
     """Return the work by job ID. The backlog is included only to forecast a `target` job."""
     check_pages = read_lengths(connection, queue.jobs)
@@ -108,7 +109,7 @@ def _read_average_pages(connection: Connection, *, max_pages: int) -> float:
 
 
 def _read_backlog(
-    connection: Connection, queue: PermitQueue, target: Row[Any], average_pages: float
+    connection: Connection, queue: PermitQueue, target: FrontJob, average_pages: float
 ) -> dict[int, Work]:
     """Return each requester's backlog as two made-up jobs: ahead of `target`, and behind it."""
     background = [request for request in queue.requests if request.urgency is Urgency.BACKGROUND]
@@ -130,18 +131,18 @@ def _read_backlog(
         GROUP BY name
     """
     backlog: dict[int, Work] = {}
-
-    def add(requester: str, job_count: int, turn: int) -> None:
-        job_id = -1 - len(backlog)  # Negative, so it goes before a real job with the same turn.
-        request = PermitRequest(job_id, user_of(requester), requester, Urgency.BACKGROUND, turn)
-        pages_left = max(round(job_count * average_pages), 1)
-        backlog[job_id] = Work([request], pages_left, job_count=job_count)
-
     for row in run_sql(connection, count_backlog):
-        if row.ahead and row.requester == target.requester:
-            add(row.requester, row.ahead, turn=target.turn)
-        elif row.ahead:  # Turns order only one requester's jobs, so these just follow its others.
-            add(row.requester, row.ahead, turn=_LAST_TURN)
-        if row.behind:
-            add(row.requester, row.behind, turn=_LAST_TURN)
+        # The target has a position only among its own requester's jobs. The backlog of any other
+        # requester simply comes after that requester's real jobs.
+        turn_ahead = _LAST_TURN
+        if row.requester == target.requester:
+            turn_ahead = target.turn
+        for job_count, turn in [(row.ahead, turn_ahead), (row.behind, _LAST_TURN)]:
+            if not job_count:
+                continue
+            job_id = -1 - len(backlog)  # Negative, so it goes before a real job with the same turn.
+            user = user_of(row.requester)
+            request = PermitRequest(job_id, user, row.requester, Urgency.BACKGROUND, turn)
+            pages_left = max(round(job_count * average_pages), 1)
+            backlog[job_id] = Work([request], pages_left, job_count=job_count)
     return backlog

@@ -70,7 +70,7 @@ class Room:
             return True  # It will fit once the plan renews, however long that takes.
         return self.now - need.waits_since < MAX_WAIT_FOR_HOUR
 
-    def divide(self, needs: Collection[Need]) -> dict[int, int]:
+    def set_aside(self, needs: Collection[Need]) -> dict[int, int]:
         """Return the IDs of the jobs that may send searches now, with the searches kept for each.
 
         Say that there is room for 12. A check that has begun needs 4, and two waiting checks need 9

@@ -9,7 +9,8 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 
 from ppcfetch.archive.pace import PaceLimits
-from ppcfetch.checks.permits.permit_queue import PermitQueue, urgency_of_job
+from ppcfetch.checks.permits.job_requests import urgency_of_job
+from ppcfetch.checks.permits.permit_queue import PermitQueue
 from ppcfetch.checks.permits.queued_work import Work
 from ppcfetch.checks.permits.room import Need, Room
 
@@ -21,12 +22,12 @@ _MAX_STEPS = 400
 class RoomWaits:
     """How long a job waits for room. A wait is None if the forecast does not reach its end."""
 
-    requester: timedelta | None = None
+    until_requester_sends: timedelta | None = None
     """The wait until any job of the same requester sends a search."""
-    next: timedelta | None = None
-    end: timedelta | None = None
+    until_next_search: timedelta | None = None
+    until_last_search: timedelta | None = None
     searches: int = 0
-    """The searches of all jobs until `end`."""
+    """The searches of all jobs until the job's last search."""
     exceeds_plan: bool = False
     """Whether the job cannot end until the plan has more searches."""
 
@@ -37,14 +38,14 @@ def forecast_room(
     """Return how long a job waits for room, if no new jobs arrive."""
     needs = {}
     for other_id, other_work in work.items():
-        backlog = Need(other_work.request, other_work.pages_left, room.now, is_known=False)
+        backlog = Need(other_work.first_request, other_work.pages_left, room.now, is_known=False)
         needs[other_id] = queue.needs.get(other_id, backlog)
     pages_left = {other_id: other_work.pages_left for other_id, other_work in work.items()}
-    requester = work[job_id].request.requester
+    requester = work[job_id].first_request.requester
     waits, waited = RoomWaits(), timedelta(0)
 
     for _step in range(_MAX_STEPS):
-        reserved = room.divide(needs.values())
+        reserved = room.set_aside(needs.values())
         if not reserved:
             if not room.hour.expiries:  # The whole hour is free, so only the plan is in the way.
                 waits.exceeds_plan = True
@@ -57,12 +58,12 @@ def forecast_room(
             room = room.after_sending(sent)
             pages_left[sender] -= sent
             waits.searches += sent
-            if need.request.requester == requester and waits.requester is None:
-                waits.requester = waited
-            if sender == job_id and waits.next is None:
-                waits.next = waited
+            if need.request.requester == requester and waits.until_requester_sends is None:
+                waits.until_requester_sends = waited
+            if sender == job_id and waits.until_next_search is None:
+                waits.until_next_search = waited
             if sender == job_id and not pages_left[sender]:
-                waits.end = waited
+                waits.until_last_search = waited
                 return waits
             if not pages_left[sender]:
                 continue

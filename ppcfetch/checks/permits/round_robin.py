@@ -21,18 +21,18 @@ def count_background_permits(
     target: Work, all_work: Iterable[Work], turns: PermitTurns, round_pages: int
 ) -> int:
     """Count the permits until `target` is done. A job reads `round_pages` pages at a stretch."""
-    user, requester = target.request.user, target.request.requester
+    user, requester = target.first_request.user, target.first_request.requester
     siblings = []  # The other jobs of the target's requester.
     pages_by_requester, pages_by_user = Counter[str](), Counter[str]()
     for work in all_work:
         if work is target or work.is_urgent:
             continue
-        if work.request.requester == requester:
+        if work.first_request.requester == requester:
             siblings.append(work)
-        elif work.request.user == user:
-            pages_by_requester[work.request.requester] += work.pages_left
+        elif work.first_request.user == user:
+            pages_by_requester[work.first_request.requester] += work.pages_left
         else:
-            pages_by_user[work.request.user] += work.pages_left
+            pages_by_user[work.first_request.user] += work.pages_left
 
     def requester_served_at(name: str) -> float:
         return turns.served_at(Urgency.BACKGROUND, user, name)
@@ -52,10 +52,10 @@ def _count_other_pages(
     """Return the pages that the others in a round robin read while `member` reads `own_pages`."""
     total = 0
     for other, pages in pages_by_other.items():
-        turns = own_pages
+        max_pages = own_pages
         if served_at(other) > served_at(member):  # `member` goes first, so `other` gets one less.
-            turns -= 1
-        total += min(pages, turns)
+            max_pages -= 1
+        total += min(pages, max_pages)
     return total
 
 
@@ -66,16 +66,15 @@ def _count_sibling_pages(target: Work, siblings: Sequence[Work], round_pages: in
     domain's second page waits for the first pages of the next few. With new domains A, B and C of
     3, 1 and 1 pages, the order is A B C A A: both B and C *overtake* A.
     """
-    overtaken = [job for job in siblings if _overtakes(target, job)]
-    is_done_by_overtaking = bool(overtaken) and target.pages_left == 1
-    overtaken_from = min((job.request.turn for job in overtaken), default=0)
+    passed_turns = [job.first_request.turn for job in siblings if _overtakes(target, job)]
+    ends_while_overtaking = bool(passed_turns) and target.pages_left == 1  # It is like B or C.
+    first_passed_turn = min(passed_turns, default=0)
     total = 0
     for sibling in siblings:
         pages = _pages_in_queue_order(target, sibling, round_pages)
-        if is_done_by_overtaking and sibling.request.turn >= overtaken_from:
-            # The target is like C, which waits only for the first pages of A and B.
-            is_unread_new_domain = sibling.request.first_check_pages == 0
-            if not is_unread_new_domain:
+        if ends_while_overtaking and sibling.first_request.turn >= first_passed_turn:
+            # C waits only for the first pages of A and B, and only if they are still unread.
+            if not sibling.first_request.opens_new_domain:
                 continue
             pages = min(pages, 1)
         elif _overtakes(sibling, target):
@@ -86,7 +85,7 @@ def _count_sibling_pages(target: Work, siblings: Sequence[Work], round_pages: in
 
 def _overtakes(job: Work, ahead: Work) -> bool:
     has_second_page = ahead.pages_read + ahead.pages_left > 1
-    return has_second_page and job.request.may_pass(ahead.request)
+    return has_second_page and job.first_request.may_pass(ahead.first_request)
 
 
 def _pages_in_queue_order(target: Work, sibling: Work, round_pages: int) -> int:
@@ -96,7 +95,11 @@ def _pages_in_queue_order(target: Work, sibling: Work, round_pages: int) -> int:
     meanwhile, and one behind it 20.
     """
     rounds = ceil((target.pages_read % round_pages + target.pages_left) / round_pages)
-    if (sibling.request.turn, sibling.request.job) > (target.request.turn, target.request.job):
+    if (sibling.first_request.turn, sibling.first_request.job) > (
+        target.first_request.turn,
+        target.first_request.job,
+    ):
         rounds -= 1
     read_in_current_round = sibling.pages_read % round_pages
-    return max(rounds * round_pages * sibling.job_count - read_in_current_round, 0)
+    pages_per_round = round_pages * sibling.job_count  # One `Work` may stand for many jobs.
+    return max(rounds * pages_per_round - read_in_current_round, 0)

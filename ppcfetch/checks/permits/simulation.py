@@ -1,10 +1,11 @@
-"""Play the permit queue forward, to count the permits that are granted until a job is done.
+"""Play the queue for the rate limit forward, to count the pages read until a job is done.
 
-A permit allows the request for one page. Urgent jobs, which a user waits for, are short, so they
-are simulated permit by permit. Background work can last days, so `round_robin` calculates its part.
+Say Ada's check has 3 pages left, and 2 pages of Ben's go first. Then 5 *permits*, one for each
+page, are granted until her check ends. Urgent jobs, which a user waits for, are short, so they are
+simulated permit by permit. Background work can last days, so `round_robin` calculates its part.
 
-Background work leaves a *reserve* of tokens in the rate limiter's bucket for urgent jobs. After
-they have used it, background work waits until the bucket has refilled.
+Each permit takes a token from the rate limiter's bucket. Background work may take a token only if
+a reserve for urgent jobs stays in the bucket, so it also waits while that reserve is refilled.
 """
 
 from collections.abc import Mapping
@@ -12,7 +13,8 @@ from copy import deepcopy
 from dataclasses import dataclass, replace
 
 from ppcfetch.archive.pace import PaceLimits
-from ppcfetch.checks.permits.permit_queue import PermitQueue, permit_requests
+from ppcfetch.checks.permits.job_requests import permit_requests
+from ppcfetch.checks.permits.permit_queue import PermitQueue
 from ppcfetch.checks.permits.queued_work import Work
 from ppcfetch.checks.permits.round_robin import count_background_permits
 from ppcfetch.checks.permits.rule import BACKGROUND_EVERY, PermitRequest, Urgency
@@ -28,7 +30,7 @@ class PermitCount:
     granted: int
     """The permits of all jobs, including the job's own."""
     refill: int = 0
-    """The tokens that background work must first leave in the bucket, for future urgent jobs."""
+    """The tokens that restore the reserve, and so cost time without becoming permits."""
 
 
 class Simulation:
@@ -38,17 +40,20 @@ class Simulation:
         self, work: Mapping[int, Work], queue: PermitQueue, limits: PaceLimits, interval: float
     ) -> None:
         self.unfinished = dict(work)
-        self._turns = deepcopy(queue.turns)
+        self._round_robin = deepcopy(queue.turns)
         self._queue, self._limits, self._interval = queue, limits, interval
         self._granted = 0
 
     def step(self) -> PermitRequest:
-        """Grant one permit. Return the request that got it, with the urgency that it counted as."""
+        """Grant one permit, and return the request that got it.
+
+        The request's urgency is lowered if its user has had too many first pages in a minute.
+        """
         now = self._queue.now + self._granted * self._interval
         waiting = [request for work in self.unfinished.values() for request in work.requests]
-        request = self._turns.next(waiting, now)
-        urgency = self._turns.urgency_of(request, now)
-        self._turns.record_grant(request, now)
+        request = self._round_robin.next(waiting, now)
+        urgency = self._round_robin.urgency_of(request, now)
+        self._round_robin.record_grant(request, now)
         self._granted += 1
         self._read_page(request.job)
         return replace(request, urgency=urgency)
@@ -68,7 +73,7 @@ class Simulation:
 
         # The job is background work, so assume that all urgent pages go before it.
         background_pages = count_background_permits(
-            target, self.unfinished.values(), self._turns, self._limits.bulk_pages
+            target, self.unfinished.values(), self._round_robin, self._limits.bulk_pages
         )
         return PermitCount(self._granted + urgent_pages + background_pages, self._count_refill())
 
@@ -78,9 +83,9 @@ class Simulation:
             del self.unfinished[job_id]
             return
         work = replace(work, pages_left=work.pages_left - 1, pages_read=work.pages_read + 1)
-        # The pages read so far decide an urgent job's priority, and which new domains may overtake.
-        is_new_domain = work.request.first_check_pages is not None
-        if work.is_urgent or is_new_domain:
+        # An urgent job loses priority as it reads on. A new domain may overtake other jobs only
+        # with its first page. So both need their requests worked out again.
+        if work.is_urgent or work.first_request.is_new_domain:
             job = self._queue.jobs[job_id]
             work = replace(work, requests=permit_requests(job, self._limits, work.pages_read))
         self.unfinished[job_id] = work

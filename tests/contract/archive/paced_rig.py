@@ -125,7 +125,7 @@ class PacedWorker(StageClock):
         """Return when a provider's hourly limit next allows one of the waiting jobs a search."""
         with self.engine.connect() as connection:
             queue = read_permit_queue(connection, build_pace_limits(self.settings))
-        if not queue.needs or queue.room.divide(queue.needs.values()):
+        if not queue.needs or queue.room.set_aside(queue.needs.values()):
             return timedelta(0)
         hour = queue.room.hour
         next_expiry = hour.expiries[0][0] if hour.expiries else WINDOW

@@ -30,7 +30,7 @@ def unknown(*arguments):
 
 def allowed(checks, *, used=0, plan_left=250, per_hour=50):
     room = Room(NOW, HourlyUsage(per_hour, [(timedelta(minutes=1), used)]), plan_left, 250)
-    return sorted(room.divide([need(job) for job, need in enumerate(checks)]))
+    return sorted(room.set_aside([need(job) for job, need in enumerate(checks)]))
 
 
 @pytest.mark.parametrize("limit", ["hour", "plan"])
