@@ -8,7 +8,8 @@ A period filter limits both dates of an ad, but the index has only one. To find 
 2020 by their last date, a scan may have to discard years of ads that began later. It therefore
 stops at a *horizon*, the time by which it has passed enough ads, even if the page is not full.
 
-`ppcfetch.catalogue.ads` runs these queries.
+In the queries, a missing bound is sent as "infinity" or "-infinity", which excludes no dated ad.
+`ppcfetch.catalogue.ads` runs them.
 """
 
 from dataclasses import dataclass
@@ -25,7 +26,6 @@ from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.days import archive_day_sql, end_of, start_of
 from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 
-_MICROSECOND = timedelta(microseconds=1)
 _SORT_COLUMNS = {AdSort.FIRST_SHOWN: t"first_shown", AdSort.LAST_SHOWN: t"last_shown"}
 
 
@@ -87,7 +87,7 @@ class AdScan:
 
     def older_ads_sql(self, start: SortKey | None, horizon: datetime | None = None) -> Template:
         """Return a query for the rows of `ads` that follow `start`, or else begin the list."""
-        since, until = self._date_range(since=horizon)
+        since, until = self._lower_bound(horizon), self._upper_bound()
         if start is None:
             start_date = until or "infinity"
             start_ids = t"('', '')"  # These sort before the IDs of any ad.
@@ -125,8 +125,11 @@ class AdScan:
         """
 
     def newer_ads_sql(self, end: SortKey, horizon: datetime | None) -> Template:
-        """Return a query for the rows of `ads` that directly precede `end`, in reverse order."""
-        _since, until = self._date_range(until=horizon)
+        """Return a query for the rows of `ads` that directly precede `end`, in reverse order.
+
+        It mirrors `older_ads_sql`: first the undated ads, and then the dated ads, oldest first.
+        """
+        until = horizon or self._upper_bound()
         end_date = end.shown or "-infinity"
         end_ids = t"({end.advertiser_id}, {end.creative_id})"
         ends_among_undated = end.shown is None
@@ -161,7 +164,7 @@ class AdScan:
         """Return the time at which a scan for older ads stops, or None if it need not stop."""
         if not self._needs_horizon():
             return None
-        since, until = self._date_range()
+        since, until = self._lower_bound(), self._upper_bound()
         if start is not None:
             if start.shown is None:  # Only undated ads are left.
                 return None
@@ -169,7 +172,7 @@ class AdScan:
         last_day = self._find_last_day(connection, since, until, max_ads, newest_first=True)
         if last_day is None:
             return None
-        return start_of(last_day) - _MICROSECOND
+        return _just_before(start_of(last_day))
 
     def find_newer_horizon(
         self, connection: Connection, end: SortKey, *, max_ads: int
@@ -177,7 +180,7 @@ class AdScan:
         """Return the time at which a scan for newer ads stops, or None if it need not stop."""
         if not self._needs_horizon():
             return None
-        _since, until = self._date_range()
+        until = self._upper_bound()
         last_day = self._find_last_day(connection, end.shown, until, max_ads, newest_first=False)
         if last_day is None:
             return None
@@ -204,16 +207,14 @@ class AdScan:
         since_day = archive_day_sql(t"CAST({since or '-infinity'} AS timestamptz)")
         until_day = archive_day_sql(t"CAST({until or 'infinity'} AS timestamptz)")
         advertiser_id = self.query.advertiser_id or ALL_ADVERTISERS
-        by_first_shown = self.query.sort is AdSort.FIRST_SHOWN
-        # The days are numbered, and negative numbers put the newest day first.
-        sign = -1 if newest_first else 1
-        scan_order = t"(day - date 'epoch') * {sign}"
+        # `ad_days` counts the ads that were first shown, and last shown, on each day.
+        counter = t"started" if self.query.sort is AdSort.FIRST_SHOWN else t"ended"
+        scan_order = t"day DESC" if newest_first else t"day"
         select_day = t"""
             SELECT day
             FROM (
                 -- The inner sum adds up a day's formats, and the outer one is a running total.
-                SELECT day, sum(sum(CASE WHEN {by_first_shown} THEN started ELSE ended END))
-                    OVER (ORDER BY {scan_order}) AS ads_passed
+                SELECT day, sum(sum({counter})) OVER (ORDER BY {scan_order}) AS ads_passed
                 FROM ad_days
                 WHERE domain = {self.query.domain.name} AND advertiser_id = {advertiser_id}
                     -- Only whole days count, so that the result is always inside the range.
@@ -227,22 +228,22 @@ class AdScan:
         last_day: date | None = run_sql(connection, select_day).scalar()
         return last_day
 
-    def _date_range(
-        self, *, since: datetime | None = None, until: datetime | None = None
-    ) -> tuple[datetime | None, datetime | None]:
-        """Return the sort column's exclusive lower and inclusive upper bound; None is no bound.
+    def _lower_bound(self, horizon: datetime | None = None) -> datetime | None:
+        """Return the time that the sort column must exceed, if any."""
+        since = horizon or self._category_lower_bound()
+        period_start = self.query.period.start
+        if self.query.sort is AdSort.FIRST_SHOWN or not period_start:
+            return since
+        # An ad that was last shown before the period began did not run in it.
+        if since is None:
+            return _just_before(period_start)
+        return max(since, _just_before(period_start))
 
-        The arguments are horizons, which replace the query's own bounds.
-        """
-        period = self.query.period
-        since = since or self._category_lower_bound()
+    def _upper_bound(self) -> datetime | None:
+        """Return the latest time that the sort column may have, if any."""
         if self.query.sort is AdSort.FIRST_SHOWN:
-            return since, until or period.end
-        if period.start:
-            just_before_period = period.start - _MICROSECOND
-            if since is None or since < just_before_period:
-                since = just_before_period
-        return since, until or self.query.bounds.last_until
+            return self.query.period.end
+        return self.query.bounds.last_until
 
     def _category_lower_bound(self) -> datetime | None:
         """Return the lower bound that a category, such as "active", sets on the sort column."""
@@ -261,7 +262,10 @@ class AdScan:
         return t"ads"
 
     def _matches_sql(self) -> Template:
-        """Return the condition that an ad has `wanted.format`, and passes the query's filters."""
+        """Return the condition that an ad passes the query's filters.
+
+        It refers to `wanted.format`, the one format that the enclosing query is scanning.
+        """
         query = self.query
         conditions = [t"domain = {query.domain.name} AND format = wanted.format"]
         if query.advertiser_id is not None:
@@ -271,6 +275,11 @@ class AdScan:
         if query.period:
             conditions.append(in_period_sql(query.period))
         return join_sql(t" AND ", conditions)
+
+
+def _just_before(moment: datetime) -> datetime:
+    """Return the exclusive lower bound that includes `moment`. PostgreSQL counts microseconds."""
+    return moment - timedelta(microseconds=1)
 
 
 def is_small_advertiser(connection: Connection, query: AdQuery, max_ads: int) -> bool:

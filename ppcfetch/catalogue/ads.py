@@ -9,13 +9,8 @@ Other modules that select ads use `STORED_AD_COLUMNS`, `CONTENT_COLUMNS` and `JO
 as `content`, and their pictures as `image`.
 """
 
-import base64
-import binascii
-import json
-import re
 from collections.abc import Sequence
-from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime
 from string.templatelib import Template
 from typing import Any
 
@@ -25,6 +20,7 @@ from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
 from ppcfetch.archive.content import TextOrigin, Words
 from ppcfetch.catalogue.ad_scan import AdScan, SortKey, is_small_advertiser
+from ppcfetch.catalogue.page_token import LOWEST_ID, PageToken, read_page_token
 from ppcfetch.catalogue.period import MAX_SCANNED_ADS
 from ppcfetch.catalogue.views import (
     AdList,
@@ -46,14 +42,6 @@ MAX_COLLECTED_ADS = 50_000
 _MAX_DOMAINS = 100
 """At most this many domains are listed for one ad. Usually there is only one."""
 
-
-MAX_TOKEN_LENGTH = 400
-_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-_MICROSECOND = timedelta(microseconds=1)
-_ID_PATTERN = re.compile(r"[\x21-\x7e]{1,64}")
-_LOWEST_ID = "!"
-"""Of all IDs that `_ID_PATTERN` allows, this one sorts first."""
-_TOKEN_PART_COUNT = 4
 _UNREAD_CONTENT = StoredContent()
 
 STORED_AD_COLUMNS = t"""
@@ -92,89 +80,53 @@ LEFT JOIN LATERAL (
 """Joins the ads in `selected` to their text (alias `content`) and their picture (alias `image`)."""
 
 
-@dataclass(frozen=True, slots=True)
-class PageToken:
-    """A pagination cursor: the sort key of the ad at which a listing continues."""
-
-    sort: AdSort
-    shown: datetime | None
-    """None if the ad's date is unknown. Such ads come last."""
-    advertiser_id: str
-    creative_id: str
-
-    def encoded(self) -> str:
-        """Return the token as text for a link."""
-        microseconds = None
-        if self.shown is not None:
-            microseconds = (self.shown - _EPOCH) // _MICROSECOND
-        parts = [self.sort.value, microseconds, self.advertiser_id, self.creative_id]
-        raw = json.dumps(parts, separators=(",", ":")).encode()
-        return base64.urlsafe_b64encode(raw).decode("ascii").rstrip("=")
-
-
-def read_page_token(text: str | None, sort: AdSort) -> PageToken | None:
-    """Decode a page token. Return None if it is missing, invalid or for another sort order."""
-    if text is None or len(text) > MAX_TOKEN_LENGTH or not text.isascii():
-        return None
-    padding = "=" * (-len(text) % 4)
-    try:
-        parts = json.loads(base64.b64decode(text + padding, b"-_", validate=True))
-        return _token_from_json(parts, sort)
-    except binascii.Error, ValueError, OverflowError, RecursionError:
-        return None
-
-
-def _token_from_json(parts: object, sort: AdSort) -> PageToken | None:
-    if not isinstance(parts, list) or len(parts) != _TOKEN_PART_COUNT or parts[0] != sort.value:
-        return None
-    _, shown, advertiser, creative = parts
-    if not (_is_id(advertiser) and _is_id(creative)):
-        return None
-    if shown is None:
-        return PageToken(sort, None, advertiser, creative)
-    if type(shown) is not int:
-        return None
-    return PageToken(sort, _EPOCH + shown * _MICROSECOND, advertiser, creative)
-
-
-def _is_id(value: object) -> bool:
-    return isinstance(value, str) and _ID_PATTERN.fullmatch(value) is not None
-
-
 def list_ads(
     connection: Connection,
     query: AdQuery,
     limit: int,
     *,
     max_collected: int = MAX_COLLECTED_ADS,
-    looked_at: int = MAX_SCANNED_ADS,
+    max_scanned: int = MAX_SCANNED_ADS,
 ) -> AdList:
     """Return one page of ads. An invalid page token is ignored.
 
     The ads of an advertiser with at most `max_collected` ads in the domain are collected first.
-    With a period, only about `looked_at` ads are scanned, so a short or empty page need not be
+    With a period, only about `max_scanned` ads are scanned, so a short or empty page need not be
     the last.
     """
     is_small = is_small_advertiser(connection, query, max_collected)
     # One ad more than a page shows whether another page follows.
     scan = AdScan(query, count=limit + 1, is_small_advertiser=is_small)
 
-    if not query.after:
-        end = _read_sort_key(query.before, query.sort)
-        if end is not None:
-            horizon = scan.find_newer_horizon(connection, end, max_ads=looked_at)
-            rows = _read_rows(connection, scan, scan.newer_ads_sql(end, horizon))
-            if len(rows) > limit:
-                page_rows = rows[1:]
-                return AdList(
-                    ads=tuple(stored_ads(page_rows)),
-                    older=_encode_token(page_rows[-1], query.sort),
-                    newer=_encode_token(page_rows[0], query.sort),
-                )
-            # At most one page of ads precedes the token, so return the whole first page instead.
+    if not query.after and (end := _read_sort_key(query.before, query.sort)):
+        newer_page = _list_newer_ads(connection, scan, end, limit, max_scanned=max_scanned)
+        if newer_page is not None:
+            return newer_page
+        # At most one page of ads precedes the token, so return the whole first page instead.
+    return _list_older_ads(connection, scan, limit, max_scanned)
 
+
+def _list_newer_ads(
+    connection: Connection, scan: AdScan, end: SortKey, limit: int, *, max_scanned: int
+) -> AdList | None:
+    """Return the page that ends just before `end`; None if no ad is newer than that page."""
+    horizon = scan.find_newer_horizon(connection, end, max_ads=max_scanned)
+    rows = _read_rows(connection, scan, scan.newer_ads_sql(end, horizon))
+    if len(rows) <= limit:
+        return None
+    page_rows = rows[1:]  # The extra ad is the newest.
+    return AdList(
+        ads=tuple(stored_ads(page_rows)),
+        older=_encode_token(page_rows[-1], scan.query.sort),
+        newer=_encode_token(page_rows[0], scan.query.sort),
+    )
+
+
+def _list_older_ads(connection: Connection, scan: AdScan, limit: int, max_scanned: int) -> AdList:
+    """Return the page that follows the query's token `after`, or else the first page."""
+    query = scan.query
     start = _read_sort_key(query.after, query.sort)
-    horizon = scan.find_older_horizon(connection, start, max_ads=looked_at)
+    horizon = scan.find_older_horizon(connection, start, max_ads=max_scanned)
     rows = _read_rows(connection, scan, scan.older_ads_sql(start, horizon))
     page_rows = rows[:limit]
 
@@ -185,8 +137,9 @@ def list_ads(
     if len(rows) > limit:
         older_token = _encode_token(page_rows[-1], query.sort)
     elif horizon is not None:
-        # The scan stopped at its horizon, so the next page continues from there.
-        older_token = PageToken(query.sort, horizon, _LOWEST_ID, _LOWEST_ID).encoded()
+        # The scan gave up at the time `horizon`. The next page begins with the first possible ad
+        # of that time.
+        older_token = PageToken(query.sort, horizon, LOWEST_ID, LOWEST_ID).encoded()
     return AdList(ads=tuple(stored_ads(page_rows)), older=older_token, newer=newer_token)
 
 

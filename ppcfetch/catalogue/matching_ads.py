@@ -4,9 +4,9 @@ A user opens oak.example and chooses active video ads. The page shows those ads,
 say "Germany (12)" or "text (40)": how many ads would match if only that filter were changed.
 
 A small domain's ads are all loaded and filtered in memory. For a large domain, only one *batch* of
-a few hundred ads is loaded in full, and the totals come from daily counters. If ads outside the
-batch may match too, all *read* ads (those whose content was downloaded) are added as *outlines*,
-which are lightweight records for counting and grouping.
+a few hundred ads is loaded in full, and the totals come from the daily counters in `ad_days`. If
+ads outside the batch may match too, all ads whose text or picture was downloaded are added as
+*outlines*, which are lightweight records for counting and grouping. The other ads are *unread*.
 
 A *facet* is one of the filters. A *category* is a value of the time filter, such as "active".
 """
@@ -57,49 +57,59 @@ type _FacetCounts = Mapping[Facet, Mapping[str, int]]
 """A number of ads for each facet and value."""
 
 
+@dataclass(frozen=True, slots=True)
+class _Totals:
+    """A large domain's numbers of ads, which are known without loading the ads."""
+
+    by_facet: _FacetCounts
+    matching: int
+    """The ads that pass the filters on time, format and advertiser."""
+    is_undercounted: bool = False
+
+
 def read_matching_ads(
-    connection: Connection, page: DomainPage, query: DomainQuery, count: int
+    connection: Connection, page: DomainPage, query: DomainQuery, batch_size: int
 ) -> MatchingAds:
-    """Return up to `count` of the newest matching ads, with the counts for each filter value."""
-    matches = _select_ads(connection, page, query, count, prefers_outlines=False)
-    if matches.outlined is None:  # Every match is already loaded in full.
+    """Return the newest matching ads in full, with the counts for each filter value."""
+    matches = _select_ads(connection, page, query, batch_size, prefers_outlines=False)
+    if matches.loaded_outlines is None:  # Every match is already loaded in full.
         return matches
-    grouped = tuple(read_full_ads(connection, page.domain, matches.outlined))
-    return replace(matches, grouped=grouped, outlined=None)
+    merged_ads = tuple(read_full_ads(connection, page.domain, matches.loaded_outlines))
+    return replace(matches, merged_ads=merged_ads, loaded_outlines=None)
 
 
 def read_matching_outlines(
-    connection: Connection, page: DomainPage, query: DomainQuery, count: int
+    connection: Connection, page: DomainPage, query: DomainQuery, batch_size: int
 ) -> MatchingAds:
     """Like `read_matching_ads`, but leave most ads of a large domain as outlines."""
-    matches = _select_ads(connection, page, query, count, prefers_outlines=True)
-    return replace(matches, outlined=tuple(matches.outlines))
+    matches = _select_ads(connection, page, query, batch_size, prefers_outlines=True)
+    return replace(matches, loaded_outlines=tuple(matches.outlines))
 
 
 def _select_ads(
     connection: Connection,
     page: DomainPage,
     query: DomainQuery,
-    count: int,
+    batch_size: int,
     *,
     prefers_outlines: bool,
 ) -> MatchingAds:
     """Load and filter the ads. With `prefers_outlines`, load as few in full as possible."""
     as_of = page.as_of or AsOf(archive_day(page.now))
     undated = count_undated(connection, query)
-    if page.ads > count:
-        reader = _NewestAdsReader(connection, query, as_of, count)
+    if page.ads > batch_size:
+        reader = _NewestAdsReader(connection, query, as_of, batch_size)
         matches = _select_from_large_domain(
             connection, page, reader, prefers_outlines=prefers_outlines
         )
         return replace(matches, undated=undated)
-    all_ads = newest_ads(connection, AdQuery(page.domain), count)
+    all_ads = newest_ads(connection, AdQuery(page.domain), batch_size)
     filtered = filter_ads(all_ads, query, as_of)
     return MatchingAds(
         tuple(filtered.matching),
         at_other_times=tuple(filtered.at_other_times),
         counts=filtered.counts,
-        known=_count_known_values(all_ads, filtered, query, as_of),
+        coverage=_count_known_values(all_ads, filtered, query, as_of),
         undated=undated,
     )
 
@@ -107,50 +117,54 @@ def _select_ads(
 def _select_from_large_domain(
     connection: Connection, page: DomainPage, reader: _NewestAdsReader, *, prefers_outlines: bool
 ) -> MatchingAds:
-    """Load one batch of ads in full and the others as outlines, and take totals from counters."""
+    """Load one batch of ads in full and the others as outlines."""
     query, as_of = reader.query, reader.as_of
-    if query.period:
-        counters, is_undercounted = _read_period_counts(connection, query, as_of)
-    else:
-        counters = _read_facet_counts(connection, page, query, as_of)
-        is_undercounted = False
-    total = counters[Facet.SHOWN][query.shown]
-
-    is_about_today = query.shown in _CURRENT_CATEGORIES and query.on is None and not query.period
-    if prefers_outlines and is_about_today and total >= reader.batch_size:
-        batch = reader.unread_or_new(page)
-    elif query.period:
-        batch = reader.in_period(may_have_matches=bool(total) or is_undercounted)
-    else:
-        batch = reader.in_category()
+    totals = _read_totals(connection, page, query, as_of)
+    batch = reader.load_batch(page, totals, prefers_outlines=prefers_outlines)
 
     filtered = filter_ads(batch.ads, query, as_of)
     at_other_times = filtered.at_other_times
-    if batch.recent is not batch.ads:
-        at_other_times = filter_ads(batch.recent, query, as_of).at_other_times
+    if batch.recent_ads is not None:
+        at_other_times = filter_ads(batch.recent_ads, query, as_of).at_other_times
     matches = MatchingAds(
         ads=tuple(filtered.matching),
         at_other_times=tuple(at_other_times),
-        is_undercounted=is_undercounted,
+        is_undercounted=totals.is_undercounted,
     )
     if batch.has_every_match:
-        return _with_counts(matches, batch.ads, filtered, counters=counters, reader=reader)
+        return _with_counts(matches, batch.ads, filtered, totals=totals, reader=reader)
+    return _with_outlines(connection, page, matches, batch=batch, totals=totals, reader=reader)
 
-    # Older ads may match too, so filter the outlines of all read ads, and the batch's unread ads.
+
+def _with_outlines(
+    connection: Connection,
+    page: DomainPage,
+    batch_matches: MatchingAds,
+    *,
+    batch: _Batch,
+    totals: _Totals,
+    reader: _NewestAdsReader,
+) -> MatchingAds:
+    """Add the matches outside the batch as outlines, and count the facets over all matches."""
+    query, as_of = reader.query, reader.as_of
     category_size = sum(figures.of(query.shown) for figures in page.figures.values())
-    has_few_matches = category_size < page.previews.read
-    outlines = read_outlines(connection, query, as_of, has_few_matches=has_few_matches)
+    downloaded_count = page.previews.read
+    outlines = read_outlines(
+        connection, query, as_of, has_few_matches=category_size < downloaded_count
+    )
+    # Unread ads have no outline in the database, so they come from the batch.
     unread_ads = [stored for stored in batch.ads if is_blank(stored.content)]
-    counted_ads = [*_merge_for_filtering(page.domain, outlines), *unread_ads]
-    filtered = filter_ads(counted_ads, query, as_of)
+    candidates = [*_merge_for_filtering(page.domain, outlines), *unread_ads]
+    filtered = filter_ads(candidates, query, as_of)
+    all_outlines = [*outlines, *map(Outline.of, unread_ads)]
     matches = replace(
-        matches,
-        is_whole=False,
-        grouped=(),  # `read_matching_ads` loads these from the outlines.
-        outlined=_outlines_among([*outlines, *map(Outline.of, unread_ads)], filtered.matching),
+        batch_matches,
+        has_every_match=False,
+        merged_ads=(),  # `read_matching_ads` loads these from the outlines.
+        loaded_outlines=_outlines_among(all_outlines, filtered.matching),
         is_cut=len(outlines) >= MAX_DISTINCT_ADS,
     )
-    return _with_counts(matches, counted_ads, filtered, counters=counters, reader=reader)
+    return _with_counts(matches, candidates, filtered, totals=totals, reader=reader)
 
 
 def _with_counts(
@@ -158,20 +172,19 @@ def _with_counts(
     ads: Sequence[StoredAd],
     filtered: FilteredAds,
     *,
-    counters: _FacetCounts,
+    totals: _Totals,
     reader: _NewestAdsReader,
 ) -> MatchingAds:
-    """Add a large domain's facet counts, from the daily counters and from filtering `ads`."""
+    """Add a large domain's facet counts, from `totals` and from the result of filtering `ads`."""
     query = reader.query
     counts: dict[Facet, Mapping[str, int]] = {
         facet: filtered.counts[facet] for facet in _CONTENT_FACETS
     }
-    # The counters ignore a filter on content, so with such a filter they would be too high.
+    # The totals ignore a filter on content, so with such a filter they would be too high.
     if not query.needs_content:
-        counts.update(counters)
-    total = counters[Facet.SHOWN][query.shown]
-    known = _count_known_values(ads, filtered, query, reader.as_of, total=total)
-    return replace(matches, counts=counts, known=known)
+        counts.update(totals.by_facet)
+    coverage = _count_known_values(ads, filtered, query, reader.as_of, total=totals.matching)
+    return replace(matches, counts=counts, coverage=coverage)
 
 
 def _outlines_among(outlines: Iterable[Outline], ads: Iterable[StoredAd]) -> tuple[Outline, ...]:
@@ -314,13 +327,13 @@ class _Batch:
 
     ads: tuple[StoredAd, ...]
     """The matches are taken from these."""
-    recent: tuple[StoredAd, ...]
-    """The ads that fail only the time filter are taken from these. Often the same as `ads`."""
     has_every_match: bool
+    recent_ads: tuple[StoredAd, ...] | None = None
+    """If set, the ads that fail only the time filter are taken from these instead of `ads`."""
 
 
 class _NewestAdsReader:
-    """Reads the newest ads of a large domain, at most `batch_size` at once."""
+    """Loads the newest ads of a large domain, at most `batch_size` at once."""
 
     def __init__(
         self, connection: Connection, query: DomainQuery, as_of: AsOf, batch_size: int
@@ -330,19 +343,30 @@ class _NewestAdsReader:
         self.as_of = as_of
         self.batch_size = batch_size
 
-    def unread_or_new(self, page: DomainPage) -> _Batch:
-        """Read the recent ads that outlines cannot replace: unread, or new in a listed check."""
+    def load_batch(self, page: DomainPage, totals: _Totals, *, prefers_outlines: bool) -> _Batch:
+        """Load the ads that the page is most likely to need in full."""
+        query = self.query
+        if query.period:
+            return self._in_period(may_have_matches=bool(totals.matching) or totals.is_undercounted)
+        is_about_today = query.shown in _CURRENT_CATEGORIES and query.on is None
+        if prefers_outlines and is_about_today and totals.matching >= self.batch_size:
+            # One batch cannot hold the matches, so outlines will be loaded anyway.
+            return self._unread_or_new(page)
+        return self._in_category()
+
+    def _unread_or_new(self, page: DomainPage) -> _Batch:
+        """Load the recent ads that outlines cannot replace: unread, or new in a listed check."""
         check_ends = [check.finished_at for check in page.checks if check.finished_at]
         new_since = new_ad_cutoff(min(check_ends, default=page.now))
         query = self._list_query(AdSort.LAST_SHOWN)
         ads = tuple(unread_or_young_ads(self._connection, query, self.batch_size, new_since))
-        return _Batch(ads, recent=ads, has_every_match=False)
+        return _Batch(ads, has_every_match=False)
 
-    def in_category(self) -> _Batch:
-        """Read a batch that begins with the ads of the chosen category."""
+    def _in_category(self) -> _Batch:
+        """Load a batch that begins with the ads of the chosen category."""
         recent = self._recent()
         if self.query.on is not None:  # The user looks at a day in the past.
-            return _Batch(recent, recent, has_every_match=len(recent) < self.batch_size)
+            return _Batch(recent, has_every_match=len(recent) < self.batch_size)
 
         category = self.query.shown
         if category is Shown.NEW:
@@ -350,22 +374,25 @@ class _NewestAdsReader:
         elif category in {Shown.QUIET, Shown.EARLIER}:
             ads = self._newest(AdSort.LAST_SHOWN, until=self.as_of.active_cutoff)
         else:
-            ads = recent
-        if len(ads) < self.batch_size:
-            return _Batch(ads, recent, has_every_match=True)
-        # The matches come first, so all are loaded if the batch's last ad is outside the category.
-        return _Batch(ads, recent, has_every_match=category not in _categories(ads[-1], self.as_of))
+            return _Batch(recent, self._has_whole_category(recent))
+        return _Batch(ads, self._has_whole_category(ads), recent_ads=recent)
 
-    def in_period(self, *, may_have_matches: bool) -> _Batch:
-        """Read the ads of the chosen range of dates, with a bounded scan."""
+    def _has_whole_category(self, ads: Sequence[StoredAd]) -> bool:
+        if len(ads) < self.batch_size:
+            return True
+        # The matches come first, so all are loaded if the batch's last ad is outside the category.
+        return self.query.shown not in _categories(ads[-1], self.as_of)
+
+    def _in_period(self, *, may_have_matches: bool) -> _Batch:
+        """Load the ads of the chosen range of dates, with a bounded scan."""
         recent = self._recent()
         if not may_have_matches:
-            return _Batch((), recent, has_every_match=True)
+            return _Batch((), has_every_match=True, recent_ads=recent)
         category, period = self.query.shown, self.query.period
         query = self._list_query(AdSort.natural(category, period))
         query = replace(query, bounds=self.as_of.bounds(category), period=period)
         ad_list = list_ads(self._connection, query, self.batch_size)
-        return _Batch(ad_list.ads, recent, has_every_match=ad_list.older is None)
+        return _Batch(ad_list.ads, has_every_match=ad_list.older is None, recent_ads=recent)
 
     def _recent(self) -> tuple[StoredAd, ...]:
         """Return the most recently shown ads; for a past day, those that had just started."""
@@ -385,13 +412,18 @@ class _NewestAdsReader:
         return AdQuery(filters.domain, filters.format, filters.advertiser_id, sort, bounds)
 
 
-def _read_period_counts(
-    connection: Connection, query: DomainQuery, as_of: AsOf
-) -> tuple[_FacetCounts, bool]:
-    """Return a large domain's facet counts for a period, and whether they may be too low."""
-    by_format, is_cut = count_by_format(connection, query, as_of)
+def _read_totals(
+    connection: Connection, page: DomainPage, query: DomainQuery, as_of: AsOf
+) -> _Totals:
+    if not query.period:
+        by_facet = _read_facet_counts(connection, page, query, as_of)
+        return _Totals(by_facet, matching=by_facet[Facet.SHOWN][query.shown])
+
+    # A range of dates is counted only for the chosen category, and not by advertiser.
+    by_format, is_undercounted = count_by_format(connection, query, as_of)
     ads = sum(count for ad_format, count in by_format.items() if query.format in {None, ad_format})
-    return {Facet.SHOWN: {query.shown: ads}, Facet.FORMAT: dict(by_format.items())}, is_cut
+    by_facet = {Facet.SHOWN: {query.shown: ads}, Facet.FORMAT: dict(by_format.items())}
+    return _Totals(by_facet, matching=ads, is_undercounted=is_undercounted)
 
 
 def _read_facet_counts(

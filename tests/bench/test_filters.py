@@ -4,7 +4,7 @@ from datetime import timedelta
 from functools import partial
 from statistics import median
 
-from ppcfetch.catalogue.ads import PageToken
+from ppcfetch.catalogue.page_token import PageToken
 from ppcfetch.catalogue.views import AdSort
 from ppcfetch.days import archive_today, start_of
 from tests.bench.huge import HUGE, add_domain

@@ -15,8 +15,8 @@ import psycopg
 import pytest
 import structlog
 
-from ppcfetch.catalogue.ads import PageToken
 from ppcfetch.catalogue.export import ExportSelection, FileFormat, export_ads
+from ppcfetch.catalogue.page_token import PageToken
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import run_search

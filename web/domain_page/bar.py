@@ -19,6 +19,7 @@ class BarState(StrEnum):
     """The situation that the bar describes. JavaScript and CSS depend on the values."""
 
     UNKNOWN = "unknown"
+    """The domain or advertiser has never been checked."""
     QUEUED = "queued"
     PAUSED = "paused"
     RESTING = "resting"
@@ -65,16 +66,16 @@ class FreshnessBar:
     """The button's text."""
     is_warning: bool = False
     """Whether the bar is styled as a warning."""
-    submits: bool = False
+    auto_submits: bool = False
     """Whether the button's form is submitted automatically when the page opens."""
     progress: tuple[int, int] | None = None
     """Pages read and pages expected."""
     is_live: bool = False
     """Whether the bar will change soon, so that the page polls for updates."""
     check_id: int | None = None
-    completes: bool = False
+    reads_missing_ads: bool = False
     """Whether the button requests the check that would complete a partial domain."""
-    continues: bool = False
+    continues_check: bool = False
     """Whether the button continues a stopped check."""
     max_searches: int | None = None
     """The maximum cost, in billed requests, that the user accepts by pressing the button."""
@@ -84,7 +85,7 @@ class FreshnessBar:
     """Why to press the button for a check. It is shown only with that button."""
     note: Markup = EMPTY_HTML
     """Details that are not shown in the bar, but with the page's other explanations."""
-    reading: str = ""
+    preview_notice: str = ""
     """How long the ads' words and pictures will take. It is shown beside the ads."""
 
     @property

@@ -134,9 +134,9 @@ def filter_caveats(page: DomainPage, selection: PageSelection) -> Sequence[str]:
     # Each coverage is (ads that were looked up, all ads).
     platform_coverage = country_coverage = None
     if selection.query.platform:
-        platform_coverage = page.matches.known.get(Facet.PLATFORM)
+        platform_coverage = page.matches.coverage.get(Facet.PLATFORM)
     if selection.query.country:
-        country_coverage = page.matches.known.get(Facet.COUNTRY)
+        country_coverage = page.matches.coverage.get(Facet.COUNTRY)
     gaps = describe_gaps(page.matches.undated, platform=platform_coverage, country=country_coverage)
     return [*gaps, *map(describe_absence, page.matches.absences)]
 
@@ -145,7 +145,7 @@ def needs_look_up(page: DomainPage, facet: Facet, placement: str | None) -> bool
     """Return whether the data on the selected country or platform is incomplete or outdated."""
     if not placement:
         return False
-    looked_up, total = page.matches.known.get(facet, (0, 0))
+    looked_up, total = page.matches.coverage.get(facet, (0, 0))
     outdated = [absence.placement for absence in page.matches.absences if absence.can_ask_again]
     return looked_up != total or placement in outdated
 
@@ -223,7 +223,7 @@ def _offered_values(
 
 def _coverage_note(page: DomainPage, facet: Facet) -> str:
     """Return a note such as "known for 20 of 50 ads"; empty if the facet is known for all."""
-    covered, total = page.matches.known.get(facet, (0, 0))
+    covered, total = page.matches.coverage.get(facet, (0, 0))
     if covered == total:
         return ""
     return _("known for {} of {} ads").format(number(covered), number(total))

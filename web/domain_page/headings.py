@@ -35,7 +35,7 @@ def gallery_heading(page: DomainPage, selection: PageSelection) -> str:
     landing_page = query.place
     has_single_filter = len(placement_names) == 1 and not landing_page
     for facet, name in placement_names.items():
-        looked_up, total = page.matches.known.get(facet, (0, 0))
+        looked_up, total = page.matches.coverage.get(facet, (0, 0))
         if total and not looked_up:
             return _("{}: not looked up yet").format(name)
         if total and has_single_filter:

@@ -37,14 +37,14 @@ def within_limits(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
     is_active = page.latest is not None and page.latest.state is CheckState.ACTIVE
     if bar.action is BarAction.CHECK and not is_active:
         # At a paid provider, "Read all" is limited by billed requests, which `bar_for` has tested.
-        is_billed_read_all = bar.continues and site().source.is_billed
+        is_billed_read_all = bar.continues_check and site().source.is_billed
         max_pages = None if is_billed_read_all else daily_pages
         refusal = read(limit_reached, user.id, site().checks_at_once, max_pages)
         return with_refusal(bar, describe_refusal(refusal))
     if bar.action is BarAction.CHECK and not site().source.is_billed:
         # Joining would not keep the check running for a user who has no pages left.
         return with_refusal(bar, describe_refusal(read(limit_reached, user.id, None, daily_pages)))
-    cannot_read_all = bar.continues and bar.action is BarAction.NOTHING
+    cannot_read_all = bar.continues_check and bar.action is BarAction.NOTHING
     own_check_waits = (
         bar.action is BarAction.STOP and page.waiting.reason is WaitReason.DAILY_ALLOWANCE
     )

@@ -222,7 +222,7 @@ def _restrict_auto_submit(bar: FreshnessBar, selection: PageSelection) -> Freshn
     is_poll = request.endpoint == "domains.progress"
     # After an invalid filter, the form's redirect would remove the message that explains it.
     if is_poll or selection.problem:
-        return replace(bar, submits=False)
+        return replace(bar, auto_submits=False)
     return bar
 
 

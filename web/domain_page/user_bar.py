@@ -15,7 +15,7 @@ from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.completion import read_completing_price
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.checks.billing.agreement import RemainingCost, read_remaining_cost
-from ppcfetch.checks.billing.price import read_price
+from ppcfetch.checks.billing.price import CheckPrice, read_price
 from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.checks.lifecycle.postgres.promotion import promotion_refusal
 from ppcfetch.checks.permits.rule import Urgency
@@ -58,7 +58,8 @@ def build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessBa
     if user and unfinished and is_active:
         has_requested = services().requesters.include(unfinished.id, user.id)
     remaining_cost = _read_remaining_cost(unfinished)
-    refusal = None  # A limit may keep the user from promoting the check, or from taking it over.
+    # A limit may keep the user from moving the check to the front of the queue, or paying for it.
+    refusal = None
     if user and unfinished:
         refusal = read(promotion_refusal, unfinished.id, user.id, site().check_limits)
 
@@ -80,19 +81,37 @@ def build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessBa
     starts_billed_check = bar.action is BarAction.CHECK and site().source.is_billed
     if is_active or not starts_billed_check:
         return bar
-    if remaining_cost:
-        price = remaining_cost.price
-    elif bar.completes:
-        price = read(read_completing_price, page.domain, site().depth)
-    else:
-        price = read(read_price, page.domain.name, site().depth)
-    if not unfinished:  # The bar of a stopped check already names its cost.
-        bar = with_price(bar, price, allowance_left(price.default_ceiling))
-    if unfinished or price.needs_agreement:  # A long look-up ends as background work.
+    if unfinished:
+        return _with_wait_to_continue(bar, page, remaining_cost)
+    return _with_cost_of_new_check(bar, page)
+
+
+def _with_cost_of_new_check(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
+    """Add what a new check would cost, and how long the provider's limits would delay it."""
+    price = _read_check_price(bar, page)
+    bar = with_price(bar, price, allowance_left(price.default_ceiling))
+    if price.needs_agreement:  # A check this long loses its priority before it ends.
         wait = describe_coming_wait(price.estimate, Urgency.BACKGROUND)
     else:
-        wait = describe_look_up_coming_wait(price.estimate, is_for_missing_ads=bar.completes)
+        wait = describe_look_up_coming_wait(
+            price.estimate, is_for_missing_ads=bar.reads_missing_ads
+        )
     return bar.with_details(wait)
+
+
+def _with_wait_to_continue(
+    bar: FreshnessBar, page: DomainPage, remaining_cost: RemainingCost | None
+) -> FreshnessBar:
+    """Add how long continuing a stopped check would be delayed. Its bar already has the cost."""
+    price = remaining_cost.price if remaining_cost else _read_check_price(bar, page)
+    return bar.with_details(describe_coming_wait(price.estimate, Urgency.BACKGROUND))
+
+
+def _read_check_price(bar: FreshnessBar, page: DomainPage) -> CheckPrice:
+    read = services().catalogue.read
+    if bar.reads_missing_ads:
+        return read(read_completing_price, page.domain, site().depth)
+    return read(read_price, page.domain.name, site().depth)
 
 
 def _unfinished_check(page: DomainPage) -> Check | None:
@@ -122,13 +141,14 @@ def _read_remaining_cost(unfinished: Check | None) -> RemainingCost | None:
 
 def _explain_empty_page(bar: FreshnessBar, page: DomainPage, user: User | None) -> FreshnessBar:
     """Adapt the bar of a page without ads to a one-country site, the demo, or a visitor."""
-    if bar.state is BarState.NONE and site().only_country:
+    has_no_ads, is_unchecked = bar.state is BarState.NONE, bar.state is BarState.UNKNOWN
+    if has_no_ads and site().only_country:
         return replace(bar, headline=no_ads_note(site().only_country))
-    if bar.state in {BarState.NONE, BarState.UNKNOWN} and is_unknown_to_demo(page):
+    if (has_no_ads or is_unchecked) and is_unknown_to_demo(page):
         if user is None:  # Signing in would not help.
             bar = replace(bar, action=BarAction.NOTHING)
         return replace(bar, headline=_("The demo has only invented domains."), detail=EMPTY_HTML)
-    if bar.state is BarState.UNKNOWN and not (user or page.domain.advertiser_id):
+    if is_unchecked and not (user or page.domain.advertiser_id):
         offer = _("Sign in, and we will find out whose Google ads lead to it.")
         return replace(bar, detail=join_details(offer))
     return bar
@@ -141,7 +161,8 @@ def is_unknown_to_demo(page: DomainPage) -> bool:
     """
     domain = page.domain
     has_ads = page.ads or page.extent.is_partial
-    if not site().invented or has_ads or domain.advertiser_id or domain.name in site().examples:
+    is_demo = site().invented
+    if not is_demo or has_ads or domain.advertiser_id or domain.name in site().examples:
         return False
     return page.last_complete is not None or not domain.name.endswith(".example")
 

@@ -7,7 +7,7 @@ and `plotting` builds the chart.
 """
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, timedelta
 
 from babel.lists import format_list
@@ -46,27 +46,28 @@ _TOLERANCE = 0.2
 class ShownFacts:
     """A domain's chart and text, split into the pieces that templates need.
 
-    Take the text "53 running ads, up from about 28. 25 video ads began in the period."
+    The text is `count`, `after_count` and `explanation`, for example:
+
+        53 running ads | , up from about 28 | 25 video ads began in the period.
+
+    `after_count` consists of `count_suffix`, `baseline` and `caveat`, any of which may be empty.
     """
 
     facts: Facts
     count: str
-    """The main number in words: "53 running ads"."""
     after_count: str
-    """All that follows `count` in its sentence: ", up from about 28"."""
     explanation: str
-    """The further sentences: "25 video ads began in the period."."""
     chart: ActivityChart
 
     # The parts of `count` and `after_count`, for templates that style them separately.
     figure: str = ""
     """The main number alone, such as "53" or "under 1"; empty if there is none."""
     count_suffix: str = ""
-    """The first part of `after_count`: "on average", or the day of an older count."""
+    """Either "on average", or the day of an older count."""
     baseline: str = ""
-    """The second part, which names the baseline: "up from about 28" or "June: 20"."""
+    """What the count is compared with: "up from about 28" or "June: 20"."""
     caveat: str = ""
-    """The third part, with what the numbers omit: "none since 26 December (provisional)"."""
+    """What the numbers omit: "none since 26 December (provisional)"."""
     endings: tuple[str, str] = ("", "")
     """The `baseline` and the `caveat` with their punctuation, as `after_count` ends with them."""
     direction: int = 0
@@ -119,10 +120,10 @@ class ShownFacts:
     @property
     def phrase(self) -> str:
         """`count` and `after_count`, worded to follow "has" or "had" in a sentence."""
-        change = self.after_count
+        after_count = self.after_count
         if not self.facts.numbers.ads:
-            change = change.removeprefix(_(" on average"))
-        return self.count.lower() + change
+            after_count = after_count.removeprefix(_(" on average"))
+        return self.count.lower() + after_count
 
 
 def show_facts(
@@ -159,17 +160,22 @@ def show_facts(
     figure = format_ad_count(comparison.ads)
     if comparison.is_lower_bound and not comparison.ads:
         figure = ""  # "At least 0" says nothing.
+    count_only = ShownFacts(
+        facts, count, suffix, explanation="", chart=chart, figure=figure, count_suffix=suffix
+    )
     if comparison.is_outdated:
-        return ShownFacts(
-            facts,
-            count,
-            after_count=suffix,
-            explanation="",
-            chart=chart,
-            count_suffix=suffix,
-            figure=figure,
-        )
+        return count_only
+    return _with_comparison(
+        count_only, today, is_domain_page=axis is None, is_stop_reported=is_stop_reported
+    )
 
+
+def _with_comparison(
+    count_only: ShownFacts, today: date, *, is_domain_page: bool, is_stop_reported: bool
+) -> ShownFacts:
+    """Add the baseline, the caveat and the explanation to an up-to-date count."""
+    facts = count_only.facts
+    comparison, activity = facts.numbers, facts.activity
     baseline = describe_before(comparison)
     caveat = remark_on(activity, comparison, today)
     caveat_ending = ""
@@ -178,7 +184,6 @@ def show_facts(
     baseline_ending = _punctuate_baseline(baseline, comparison)
 
     sentences = []
-    is_domain_page = axis is None
     if not is_domain_page:
         sentences.append(_describe_started(facts, caveat.began, today))
         sentences.append(_explain_mismatch(facts))
@@ -193,14 +198,10 @@ def show_facts(
         first, last = comparison.earlier
         template = _("Each count is compared with the daily average from {} to {}.")
         basis = template.format(format_day(first), format_day(last))
-    return ShownFacts(
-        facts,
-        count,
-        after_count=suffix + baseline_ending + caveat_ending,
+    return replace(
+        count_only,
+        after_count=count_only.count_suffix + baseline_ending + caveat_ending,
         explanation=" ".join(filter(None, sentences)),
-        chart=chart,
-        figure=figure,
-        count_suffix=suffix,
         baseline=baseline,
         caveat=str(caveat),
         endings=(baseline_ending, caveat_ending),

@@ -2,6 +2,8 @@
 
 A chart must not suggest a change that never happened. If no check has read the ads of March, for
 example, then March is drawn as a gap and not as a fall. `activity_chart` computes the geometry.
+
+`Activity` has the daily counts, and its `completeness` says for which days they include all ads.
 """
 
 from collections.abc import Iterator
@@ -62,9 +64,11 @@ def plot_counts(activity: Activity, axis: TimeAxis) -> ActivityChart:
     last = min(axis.last, completeness.last_charted_day)
     start_index = (first - activity.first_day).days
     end_index = max((last - activity.first_day).days + 1, 0)
+    # On these days, ads that later left the archive may or may not have been running.
     unseen_days = (activity.first_day + index * _DAY for index in activity.unseen)
     # A domain without ads has no formats, but its days are known to have a count of 0.
-    by_format = activity.counts or {AdFormat.UNKNOWN: [*activity.totals, 0]}
+    zeros = [*activity.totals, 0]  # `totals` lacks the day of the check.
+    by_format = activity.counts or {AdFormat.UNKNOWN: zeros}
     return ActivityChart(
         axis,
         first,
@@ -83,11 +87,12 @@ def plot_counts(activity: Activity, axis: TimeAxis) -> ActivityChart:
 def _gap_spans(activity: Activity, axis: TimeAxis) -> Iterator[tuple[date, date]]:
     """Yield the first and last day of each stretch of the axis whose counts a gap has hidden."""
     completeness, last = activity.completeness, min(axis.last, activity.checked_on)
-    if activity.known_until is None:  # Any day may have had far more ads than are drawn.
+    if activity.known_until is None:
+        # No check has read all running ads, so any day may have had far more than are drawn.
         yield axis.first, last
-    elif completeness.first_day > axis.first:
+    elif completeness.first_day > axis.first:  # Old ads are missing.
         yield axis.first, min(completeness.first_day - _DAY, last)
-    if completeness.last_charted_day < last:
+    if completeness.last_charted_day < last:  # The latest checks have missed running ads.
         yield max(completeness.last_charted_day + _DAY, axis.first), last
 
 
@@ -105,11 +110,13 @@ def _provisional_from(activity: Activity) -> date | None:
     The archive reports some ads late, so a drop in the last few days may still be undone.
     """
     if not activity.completeness.covers(activity.checked_on, activity.checked_on):
-        return None  # Missed ads explain a drop, and not late ones.
-    # `regular` omits ads that often skip days. Removed ads are added back, as they are not late.
+        return None  # The check has missed ads, which is the likelier cause of a drop.
+    # `regular` has the daily counts without the ads that often skip days.
     recent_counts = activity.regular[-CONFIRM_DAYS:]
+    # The median keeps a low first day from hiding a drop.
     before = max(recent_counts[0], median_low(recent_counts))
     first_unconfirmed = activity.checked_on - CONFIRM_DAYS * _DAY
+    # Ads that the archive has removed are not late, so they do not count towards the drop.
     removed = activity.removals(first_unconfirmed, activity.checked_on)
     after = recent_counts[-1] + sum(removed.values())
     if after < before and is_big_difference(before, after):

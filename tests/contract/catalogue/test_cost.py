@@ -9,8 +9,8 @@ import pytest
 from sqlalchemy import Engine, event, text
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.catalogue.ads import PageToken
 from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.page_token import PageToken
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.search.results import run_search, suggest

@@ -161,9 +161,9 @@ def test_a_large_domain_has_the_same_numbers_beside_its_filters_as_a_small_one(
     small = catalogue.domain_page(query).matches
     large = Catalogue(engine, window=9).domain_page(query).matches
 
-    assert small.is_whole
+    assert small.has_every_match
     assert set(large.ads) <= set(small.ads)
-    assert large.is_whole is (len(large.ads) == len(small.ads))
+    assert large.has_every_match is (len(large.ads) == len(small.ads))
     for facet in (Facet.SHOWN, Facet.FORMAT, Facet.ADVERTISER):
         known = {value: count for value, count in small.counts[facet].items() if count}
         assert {value: count for value, count in large.counts[facet].items() if count} == known

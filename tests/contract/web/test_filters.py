@@ -120,10 +120,10 @@ def test_a_period_can_be_listed_in_either_order(stored, sort):
 @pytest.mark.parametrize("sort", AdSort)
 def test_pages_that_end_early_lose_no_ad_and_repeat_none(stored, sort):
     query = AdQuery(DOMAIN, sort=sort, period=Period(ago(40), ago(20)))
-    pages = [stored.services.catalogue.read(list_ads, query, 9, looked_at=1)]
+    pages = [stored.services.catalogue.read(list_ads, query, 9, max_scanned=1)]
     while after := pages[-1].older:
         following = replace(query, after=after)
-        pages.append(stored.services.catalogue.read(list_ads, following, 9, looked_at=1))
+        pages.append(stored.services.catalogue.read(list_ads, following, 9, max_scanned=1))
 
     assert len(pages) > 2
     ids = [one.ad.creative_id for page in pages for one in page.ads]
@@ -137,7 +137,7 @@ def test_a_page_that_has_room_for_the_ads_of_a_period_shows_them_all(stored):
 
     choice = Catalogue(stored.engine, window=6).domain_page(query).matches
 
-    assert choice.is_whole
+    assert choice.has_every_match
     assert numbers(one.ad.creative_id for one in choice.ads) == sorted(CASES[1][1])
 
 

@@ -110,4 +110,4 @@ def test_only_what_is_shown_is_read_whole(stored):
     finally:
         event.remove(stored.engine, "before_cursor_execute", count)
 
-    assert 0 < len(faces) < len(catalogue.domain_page(DomainQuery(DOMAIN)).matches.counted)
+    assert 0 < len(faces) < len(catalogue.domain_page(DomainQuery(DOMAIN)).matches.full_ads)

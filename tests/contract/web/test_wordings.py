@@ -46,7 +46,7 @@ def tabs(site, shown):
 
 
 def said(choice):
-    groups = [*wordings(choice.counted), *group_into_cards(choice.counted)]
+    groups = [*wordings(choice.full_ads), *group_into_cards(choice.full_ads)]
     return {
         (frozenset(same.ids), same.count, same.first_shown, same.last_shown, same.days_shown)
         for same in groups
@@ -65,7 +65,7 @@ def test_the_window_changes_no_count_and_no_date(site, shown):
         )
 
         assert said(narrow) == said(whole), more
-        assert (narrow.with_words, narrow.known) == (whole.with_words, whole.known), more
+        assert (narrow.with_words, narrow.coverage) == (whole.with_words, whole.coverage), more
 
 
 def test_table_cards_and_api_agree_and_name_their_basis(site):

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ppcfetch.catalogue.ads import PageToken, read_page_token
+from ppcfetch.catalogue.page_token import PageToken, read_page_token
 from ppcfetch.catalogue.views import AdSort
 from ppcfetch.catalogue.words import describe_scope
 from ppcfetch.checks.lifecycle.check import CheckKind

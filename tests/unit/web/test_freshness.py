@@ -173,7 +173,7 @@ def test_a_stale_domain_can_be_checked(
     shown = bar(done(age), user=user)
 
     assert (shown.action, shown.label) == (action, label)
-    assert shown.submits is (user is ADA and action is BarAction.CHECK)
+    assert shown.auto_submits is (user is ADA and action is BarAction.CHECK)
 
 
 @pytest.mark.parametrize(("tried", "submits"), [(2 * HOUR, False), (2 * DAY, True)])
@@ -182,7 +182,7 @@ def test_a_page_does_not_request_again_what_was_tried_recently(
 ) -> None:
     shown = bar(a_fetch(CheckState.CANCELLED, finished_at=NOW - tried), user=ADA, tried=tried)
 
-    assert (shown.label, shown.submits) == ("Check again from the top", submits)
+    assert (shown.label, shown.auto_submits) == ("Check again from the top", submits)
 
 
 def test_a_check_that_was_cancelled_lately_can_be_continued() -> None:
@@ -190,7 +190,7 @@ def test_a_check_that_was_cancelled_lately_can_be_continued() -> None:
 
     shown = bar(cancelled, user=ADA, tried=MOMENT, ads=231, total=TOTAL)
 
-    assert (shown.label, shown.continues, shown.submits) == ("Read all", True, False)
+    assert (shown.label, shown.continues_check, shown.auto_submits) == ("Read all", True, False)
     assert shown.spoken.endswith("The rest takes about 17 pages.")
 
 
@@ -209,7 +209,7 @@ def test_an_active_check_can_be_requested_as_well_or_stopped(
 ) -> None:
     shown = bar(a_fetch(ACTIVE), done(HOUR), user=user, requested=requested)
 
-    assert (shown.action, shown.label, shown.submits) == (action, label, False)
+    assert (shown.action, shown.label, shown.auto_submits) == (action, label, False)
 
 
 def queued(ahead: int, workers: int, *, for_seconds: float = 0) -> WaitStatus:
@@ -327,7 +327,7 @@ def test_the_bar_stays_live_while_previews_are_read() -> None:
     shown = bar(done(2 * DAY), previews=PreviewProgress(40, Pool.BULK))
 
     assert shown.is_live
-    assert shown.reading == "Texts and pictures of the newest ads are still being read."
+    assert shown.preview_notice == "Texts and pictures of the newest ads are still being read."
 
 
 def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:
