@@ -85,15 +85,15 @@ def read_countries(
     access: ArchiveAccess,
     database: Engine,
     steps: JobStepStore,
-    window: int,
+    preview_limit: int,
     countries: Sequence[str],
 ) -> Iterator[None]:
     """Search each placement, yielding after each page, then store where the ads are shown.
 
     The task always has the key `domain`. If a user has requested the job, it also has `person` (the
     user's ID), `placements` (where to search) and `ads` (how many of the newest ads to look for).
-    An automatic job searches for up to `window` active ads in `countries`, which may also include
-    platforms.
+    An automatic job searches for up to `preview_limit` active ads in `countries`, a setting that
+    may also name platforms.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     job = run.lease.job
@@ -102,7 +102,7 @@ def read_countries(
     if "times" in job.checkpoint:
         checkpoint = cast("_Checkpoint", job.checkpoint)
     else:  # a new job, or a stored checkpoint without this key
-        checkpoint = _initial_checkpoint(database, domain, window, job.task.get("ads"))
+        checkpoint = _initial_checkpoint(database, domain, preview_limit, job.task.get("ads"))
 
     remaining = _unfinished(placements, checkpoint)
     while remaining:
@@ -122,14 +122,17 @@ def _unfinished(placements: Sequence[str], checkpoint: _Checkpoint) -> list[str]
 
 
 def _initial_checkpoint(
-    database: Engine, domain: DomainName, window: int, ad_count: int | None
+    database: Engine, domain: DomainName, preview_limit: int, ad_count: int | None
 ) -> _Checkpoint:
-    """Choose the ads to look for: the newest `ad_count`, or if that is None, the active ads."""
+    """Choose the ads to look for: the newest `ad_count`, or if that is None, the active ads.
+
+    An `ad_count` of 0 stands for `preview_limit`.
+    """
     if ad_count is None:
-        active_ads = current_ads_sql(domain.name, window)
+        active_ads = current_ads_sql(domain.name, preview_limit)
         ads_query = t"SELECT advertiser_id, creative_id, last_shown FROM ({active_ads}) newest"
     elif ad_count == 0:
-        ads_query = newest_ads_sql(domain.name, window)
+        ads_query = newest_ads_sql(domain.name, preview_limit)
     else:
         ads_query = newest_ads_sql(domain.name, ad_count)
     with translate_db_errors(), database.connect() as connection:
@@ -203,19 +206,19 @@ def _after_page(
             listed.add(index)
 
     is_unordered = search.get("is_unordered") or _is_out_of_order(page_ads, search.get("passed"))
-    passed: float | None
+    gone_back_to: float | None
     if next_cursor is None:
-        passed = _END_OF_RESULTS
+        gone_back_to = _END_OF_RESULTS
     elif is_unordered:
-        passed = None
+        gone_back_to = None
     else:
-        passed = _unix_time(listed_back_to(page_ads))
+        gone_back_to = _unix_time(listed_back_to(page_ads))
     return {
         **search,
         "cursor": next_cursor,
         "pages": search["pages"] + 1,
         "listed": sorted(listed),
-        "passed": passed,
+        "passed": gone_back_to,
         "is_unordered": is_unordered,
     }
 
@@ -249,6 +252,7 @@ def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Plac
             domain, advertiser_id, creative_id, countries, platforms, looked_up, looked_up_at
         )
         SELECT {domain}, advertiser_id, creative_id, countries, platforms, looked_up,
+            -- The time of each result, by placement.
             (SELECT coalesce(jsonb_object_agg(placement, now()), '{{}}')
                 FROM unnest(looked_up) placement)
         FROM json_populate_recordset(NULL::ad_content, CAST({json.dumps(rows)} AS json))
@@ -280,28 +284,28 @@ def _store_results(
         is_removed = advertiser in removed_advertisers
         was_shown_in = {}
         for placement, listed in listed_in.items():
-            passed = checkpoint["reached"][placement]
+            gone_back_to = checkpoint["reached"][placement]
             if index in listed:
                 was_shown_in[placement] = True
-            elif not is_removed and _would_list(placement, passed, last_shown):
+            elif not is_removed and _would_list(placement, gone_back_to, last_shown):
                 was_shown_in[placement] = False
         if was_shown_in:
             placements_by_ad[advertiser, creative] = _to_placements(was_shown_in)
     add_placements(connection, domain.name, placements_by_ad)
 
 
-def _would_list(placement: str, passed: float | None, last_shown: float | None) -> bool:
+def _would_list(placement: str, gone_back_to: float | None, last_shown: float | None) -> bool:
     """Return whether a search would have listed an ad, had it been shown in the placement."""
     if is_platform(placement) and last_shown and last_shown < PLATFORMS_BEGIN.timestamp():
         return False  # the ad ended before the archive began to record platforms
-    return _has_passed(passed, last_shown)
+    return _has_passed(gone_back_to, last_shown)
 
 
-def _has_passed(passed: float | None, last_shown: float | None) -> bool:
-    """Return whether a search that has gone back to `passed` is past an ad's last showing."""
-    if passed is None:
+def _has_passed(gone_back_to: float | None, last_shown: float | None) -> bool:
+    """Return whether a search that has gone back to a time is past an ad's last showing."""
+    if gone_back_to is None:
         return False
-    return (last_shown or _UNDATED) > passed
+    return (last_shown or _UNDATED) > gone_back_to
 
 
 def _to_placements(was_shown_in: Mapping[str, bool]) -> Placements:

@@ -76,7 +76,7 @@ def read_many_details(
         # Each `steps.save` updates the checkpoint, so this includes the ad that was just skipped.
         skipped_ids = run.lease.job.checkpoint.get("skipped", [])
         unskipped_ids = [ad_id for ad_id in task["creatives"] if ad_id not in skipped_ids]
-        next_ids = _next_two_without_details(database, advertiser_id, unskipped_ids, task["person"])
+        next_ids = _next_two_to_fetch(database, advertiser_id, unskipped_ids, task["person"])
         if not next_ids:
             steps.save(run, {"skipped": skipped_ids}, ended=True)
             return
@@ -89,12 +89,8 @@ def read_many_details(
         except CeilingReached:  # The job has spent all the paid searches that it may.
             raise
         except Permanent as failure:
-            all_other_ads_failed = unskipped_ids == [creative_id]
-            if all_other_ads_failed and not _provider_had_no_details(failure):
-                raise
-            # A doubtful failure may be temporary, so let the queue retry the job once.
-            is_first_attempt = not run.lease.job.attempts
-            if failure.is_doubtful and is_first_attempt:
+            has_skipped_all_others = unskipped_ids == [creative_id]
+            if not _may_skip(run, failure, has_skipped_all_others=has_skipped_all_others):
                 raise
             steps.save(run, {"skipped": [*skipped_ids, creative_id]}, ended=is_last)
         else:
@@ -105,7 +101,16 @@ def read_many_details(
         yield
 
 
-def _next_two_without_details(
+def _may_skip(run: JobRun, failure: Permanent, *, has_skipped_all_others: bool) -> bool:
+    """Return whether a job may go on without an ad whose request has failed."""
+    if has_skipped_all_others and not _provider_had_no_details(failure):
+        return False  # Every ad has failed, so the fault is probably not with the ads.
+    # A doubtful failure may be temporary, so let the queue retry the job once.
+    is_first_attempt = not run.lease.job.attempts
+    return not (failure.is_doubtful and is_first_attempt)
+
+
+def _next_two_to_fetch(
     database: Engine, advertiser_id: str, creative_ids: list[str], user_id: int
 ) -> Sequence[str]:
     """Return the next ad to fetch, and one more to show whether that ad is the last.
@@ -139,6 +144,7 @@ def _fetch_details(
         try:
             return ad_pages.details(ad["advertiser"], ad["creative"], via=via)
         except DetailsFailed as failure:
+            # `Permanent` prevents a retry. `_provider_had_no_details` looks for this cause.
             raise Permanent(str(failure)) from failure
         except PreviewGone:
             return AdDetails()  # an empty result is worth storing too
@@ -153,10 +159,10 @@ def store_details(connection: Connection, ad: Mapping[str, str], details: AdDeta
         structlog.get_logger().warning(
             "details.repaired", ad=creative_id, warnings=details.warnings
         )
-    looked_up = []
+    settled_placements = []
     if details.countries and not details.lacks_country:
         # A complete list of countries also proves that the ad was shown in no other country.
-        looked_up = [ALL_COUNTRIES]
+        settled_placements = [ALL_COUNTRIES]
 
     is_this_ad = t"advertiser_id = {advertiser_id} AND creative_id = {creative_id}"
     previous = run_sql(connection, t"SELECT details FROM ad_details WHERE {is_this_ad}").scalar()
@@ -173,16 +179,16 @@ def store_details(connection: Connection, ad: Mapping[str, str], details: AdDeta
     run_sql(connection, upsert_details)
 
     if details.countries:
-        placements_by_ad = {(advertiser_id, creative_id): _placements(details, looked_up)}
+        placements_by_ad = {(advertiser_id, creative_id): _placements(details, settled_placements)}
         domains_query = t"SELECT domain FROM ads WHERE {is_this_ad} ORDER BY domain"
         for domain in run_sql(connection, domains_query).scalars().all():
             add_placements(connection, domain, placements_by_ad)
 
 
-def _placements(details: AdDetails, looked_up: list[str]) -> Placements:
+def _placements(details: AdDetails, settled_placements: list[str]) -> Placements:
     """Return the countries of an ad, and the platforms on which it was certainly shown.
 
     Platforms are only named for Europe, so those that are missing stay unknown.
     """
     platforms = sorted(platform for platform, count in details.platforms.items() if count.is_some)
-    return Placements(sorted(details.countries or ()), platforms or None, looked_up)
+    return Placements(sorted(details.countries or ()), platforms or None, settled_placements)

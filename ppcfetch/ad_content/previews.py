@@ -57,7 +57,7 @@ SAVE_BATCH_SIZE = 8
 """How many previews are saved per batch, which bounds the work repeated after a crash."""
 MAX_POSTPONEMENT = timedelta(hours=1)
 MAX_ADS_PER_TURN = 200
-"""After this many ads, a domain yields to other domains of the same priority."""
+"""After this many ads, a domain gives way to other domains of the same priority."""
 INTERACTIVE_SECONDS = 10.0
 """An interactive job hands over to a new job after this long, to avoid being moved to bulk."""
 MAX_UNSAVED_SECONDS = 2.0
@@ -85,22 +85,24 @@ class PreviewAccess:
 
 
 def read_previews(
-    run: JobRun, *, access: PreviewAccess, steps: JobStepStore, window: int
+    run: JobRun, *, access: PreviewAccess, steps: JobStepStore, preview_limit: int
 ) -> Iterator[None]:
     """Download a domain's previews until none is left or other work is more urgent.
 
     The task's only key is `domain`. The checkpoint's only key is `previews`, the number of ads for
     which the job has stored a result.
 
-    `window` limits the ads that are read automatically. A long wait for the rate limit postpones
-    the job, so that it occupies no thread.
+    At most `preview_limit` ads are read automatically. A long wait for the rate limit postpones the
+    job, so that it occupies no thread.
     Raises: LeaseLost, NotYet.
     """
     with translate_db_errors(), access.database.connect() as connection:
-        due = due_ads(connection, run.lease.job.task["domain"], window)
+        due = due_ads(connection, run.lease.job.task["domain"], preview_limit)
     if due:
-        yield from _PreviewRun(run, due, access, steps, preview_limit=window).read()
-    finish = partial(queue_successors, job=run.lease.job, preview_limit=window, slots=access.slots)
+        yield from _PreviewRun(run, due, access, steps, preview_limit=preview_limit).read()
+    finish = partial(
+        queue_successors, job=run.lease.job, preview_limit=preview_limit, slots=access.slots
+    )
     steps.save(run, run.lease.job.checkpoint, write=finish, ended=True)
 
 
@@ -258,7 +260,8 @@ class _PreviewRun:
 
         self._queues = _build_queues(due)
         self._first_priority = due[0].priority
-        # If the database counts more unread opened ads than this, a user has opened further ads.
+        # The opened ads in `due` that no job has stored yet. If the database counts more, a user
+        # has opened further ads meanwhile.
         self._known_opened_ads = _count_opened(due)
         self._has_skipped_reserved_ads = False
 
@@ -306,7 +309,7 @@ class _PreviewRun:
         return sorted(urgent_queues, key=lambda queue: queue.downloads[0].rank)
 
     def _priority_cutoff(self) -> int:
-        """Return the least urgent (highest) priority to read before yielding to other domains."""
+        """Return the last `Priority` to read before other domains get their turn."""
         if self._job.pool is Pool.INTERACTIVE:
             return Priority.FIRST_SCREEN
         waiting_priority = self._competing.waiting_priority
@@ -314,7 +317,8 @@ class _PreviewRun:
             return Priority.ACTIVE  # No other domain is waiting, so read everything.
         if self._saved_count < MAX_ADS_PER_TURN:
             return waiting_priority
-        return waiting_priority - 1  # Yield to domains of the same priority too.
+        # This domain has had its turn, so it reads only what is more urgent (has a lower number).
+        return waiting_priority - 1
 
     def _should_stop(self) -> bool:
         """Return whether to end this run, although previews remain."""
@@ -381,6 +385,7 @@ class _PreviewRun:
             return
         count = self._run.lease.job.checkpoint.get("previews", 0) + len(self._unsaved)
         self._steps.save(self._run, {"previews": count}, write=self._write_results)
+        # The same ads may be stored under other domains, which now have fewer left to read.
         self._reservations.recount_other_targets(self._preview_limit)
         self._saved_count += len(self._unsaved)
         self._known_opened_ads -= _count_opened(result.ad for result in self._unsaved)

@@ -106,7 +106,10 @@ def queue_previews(
     requester: str = PREVIEWS,
     pool: Pool = Pool.BULK,
 ) -> int | None:
-    """Return the ID of a preview job that skips the waiting domains; None if nothing is due."""
+    """Queue a preview job at once, ahead of the domains that wait in the preview queue.
+
+    Return the job's ID, or None if no preview is due.
+    """
     pending = _requeue_domain(connection, domain, preview_limit)
     if not pending.due:
         return None
@@ -150,9 +153,10 @@ def queue_countries(
     """
     if not unknown_placements(connection, domain, placements, preview_limit, only_active=True):
         return
-    # An active job without placements is automatic, and already does this work.
-    if any(not active.placements for active in _lock_placement_jobs(connection, domain)):
-        return
+    for active_job in _lock_placement_jobs(connection, domain):
+        is_automatic = not active_job.placements  # Only a user's request names placements.
+        if is_automatic:
+            return  # That job already does this work.
     requester = _background_requester(COUNTRIES, _last_check_user(connection, domain))
     limit = with_margin(len(placements) * max_search_pages(preview_limit))
     job = NewJob(COUNTRIES, {"domain": domain}, domain, requester, Pool.BULK, max_searches=limit)
@@ -328,12 +332,12 @@ class ContentRequests:
         self,
         domain: DomainName,
         placements: Sequence[str],
-        ads: int,
+        ad_count: int,
         user_id: int,
         *,
         pages_per_day: int | None = None,
     ) -> bool:
-        """Queue searches for a domain's `ads` most recently shown ads in these placements.
+        """Queue searches for a domain's `ad_count` most recently shown ads in these placements.
 
         Each page counts against the user's allowance. Placements that are known or in progress cost
         nothing. Return whether any is being searched; False means that all are known.
@@ -343,17 +347,22 @@ class ContentRequests:
             pending = set()
             for active_job in _lock_placement_jobs(connection, domain.name):
                 # A placement is in progress only if its job covers at least as many ads.
-                if (active_job.ads or 0) >= ads:
+                if (active_job.ads or 0) >= ad_count:
                     pending.update(active_job.placements)
-            unknown = unknown_placements(connection, domain.name, placements, ads, again=True)
+            unknown = unknown_placements(connection, domain.name, placements, ad_count, again=True)
             to_search = [placement for placement in unknown if placement not in pending]
             if not to_search:
                 return bool(unknown)  # Any unknown placement is already being searched.
             enforce_job_limit(connection, user_id, Pool.BULK)
             require_allowance(connection, user_id, pages_per_day)
-            task = {"domain": domain.name, "placements": to_search, "ads": ads, "person": user_id}
+            task = {
+                "domain": domain.name,
+                "placements": to_search,
+                "ads": ad_count,
+                "person": user_id,
+            }
             requester = user_requester(user_id)
-            limit = len(to_search) * max_search_pages(ads)
+            limit = len(to_search) * max_search_pages(ad_count)
             job = NewJob(COUNTRIES, task, domain.name, requester, Pool.BULK, max_searches=limit)
             [job_id] = enqueue_jobs(connection, [job])
         self._publish(job_id)

@@ -80,8 +80,8 @@ class PictureReader:
     def read(self, body: bytes) -> Words | None:
         """Return only the fields of a text ad; None for a banner or an unreadable picture."""
         transcript = self._read_text_ad(_decode_picture(body))
-        if transcript is not None and isinstance(transcript.found, Words):
-            return transcript.found
+        if transcript is not None and isinstance(transcript.text, Words):
+            return transcript.text
         return None
 
     def close(self) -> None:
@@ -114,7 +114,7 @@ class PictureReader:
         main_indexes = [*parts.headline, *parts.description]
         attempt_or_reason = self._models.read([rows[index].picture for index in main_indexes])
         if isinstance(attempt_or_reason, str):
-            return Transcript(unread=attempt_or_reason)
+            return Transcript(failure_reason=attempt_or_reason)
         attempt = attempt_or_reason
 
         words_by_row: list[Sequence[OcrWord]] = [()] * len(rows)
@@ -179,7 +179,7 @@ class PictureReader:
 
         banner_text = " ".join(text for text in texts if _WORD_PATTERN.search(text))
         # If no text was found, the name of a writing system tells users which model to install.
-        return Transcript(banner_text, last_used_model, unread=missing_system or UNCLEAR)
+        return Transcript(banner_text, last_used_model, failure_reason=missing_system or UNCLEAR)
 
 
 def _text_rows(picture: Image.Image) -> list[RowImage]:

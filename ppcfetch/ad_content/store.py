@@ -36,9 +36,6 @@ from ppcfetch.text.folding import wording_key
 NEW_PICTURES = "ppcfetch_pictures"
 """The PostgreSQL channel that notifies OCR processes of new pictures."""
 
-MAX_EARLIER = 20
-"""How many earlier texts an ad's page shows expanded. All of them are stored."""
-
 CAPTURED_AT = t"CASE WHEN state = 'read' THEN read_at ELSE captured_at END"
 """SQL for when a row's text and picture were downloaded, even if later attempts failed."""
 
@@ -56,7 +53,7 @@ class PreviewResult:
 
 
 _TEXT_COLUMNS = tuple(field.name for field in fields(Words))
-_MINOR_TEXT_COLUMNS = ("display_url", "business", "call_to_action", "sitelinks", "video_id")
+_SECONDARY_TEXT_COLUMNS = ("display_url", "business", "call_to_action", "sitelinks", "video_id")
 _OCR_MODEL_COLUMNS = ("read_by", "unread", "tried_version", "tried_models")
 """The columns that record which OCR models have tried the picture, and with what success."""
 _CONTENT_COLUMNS = (
@@ -241,7 +238,7 @@ def domain_named_in(values: Mapping[str, Any]) -> str | None:
     return domain.name if domain else None
 
 
-def says_the_same(first: Mapping[str, Any], second: Mapping[str, Any]) -> bool:
+def has_same_words(first: Mapping[str, Any], second: Mapping[str, Any]) -> bool:
     """Return whether two versions of an ad have the same words.
 
     If either comes from OCR, which makes errors, only normalised text and digits are compared.
@@ -277,8 +274,8 @@ def _build_row(
     else:
         tries = 1
 
-    # After a successful download, `read_at` dates the content. Any other attempt overwrites
-    # `read_at` too, so `captured_at` then keeps the date of the content.
+    # `read_at` is the time of the last attempt, which normally also dates the stored content. If
+    # this attempt brought none, the time of the stored content is kept in `captured_at` instead.
     captured_at = None
     if result.state is not ContentState.READ:
         captured_at = before.get("captured_at")
@@ -307,8 +304,9 @@ def _apply_content(row: dict[str, Any], content: AdContent, *, same_address: boo
     """Update an ad's stored columns in `row`, overwriting only what the new content replaces."""
     old_landing_url = row["landing_url"]
 
+    # First the picture, which may make the stored text obsolete.
     if content.picture is not None:
-        # A picture that was deleted is recognised by its address and perceptual hash.
+        # A picture that was deleted is recognised by its address and perceptual hash (`look`).
         looks_the_same = same_address and content.picture.look == row["look"]
         is_same_picture = content.picture.hash == row["picture"] or looks_the_same
         row.update(picture=content.picture.hash, look=content.picture.look)
@@ -321,11 +319,13 @@ def _apply_content(row: dict[str, Any], content: AdContent, *, same_address: boo
         if not keeps_picture:
             row.update(picture=None, look=None, picture_text=None)
 
+    # Then the exact text, if the preview is a script.
     if content.words is not None:
         row.update(words_to_columns(content.words, TextOrigin.SCRIPT))
     if not row["landing_url"]:
         row["landing_url"] = old_landing_url
 
+    # Finally, a picture that is left without any text waits for OCR.
     lacks_text = row["source"] is None and row["picture_text"] is None
     row["to_transcribe"] = lacks_text and row["picture"] is not None
     if lacks_text or row["source"] == TextOrigin.SCRIPT:
@@ -344,19 +344,22 @@ def _ocr_priority(ad: DueAd, *, was_opened: bool) -> int:
 
 
 def _has_text(row: Mapping[str, Any]) -> bool:
-    columns = ("headline", "description", "picture_text", "landing_url", *_MINOR_TEXT_COLUMNS)
+    columns = ("headline", "description", "picture_text", "landing_url", *_SECONDARY_TEXT_COLUMNS)
     return any(row[name] for name in columns)
 
 
 def _has_changed(before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
-    """Return whether an ad's text has changed. Filling in an empty minor column is no change."""
-    minor_columns = ["landing_url", "picture_text"]
+    """Return whether an ad's text has changed.
+
+    Apart from the headline and description, filling in a column that was empty is no change.
+    """
+    compared_if_set = ["landing_url", "picture_text"]
     if before["source"] == after["source"] == TextOrigin.SCRIPT:  # both are exact, not from OCR
-        minor_columns += _MINOR_TEXT_COLUMNS
-    for name in minor_columns:
+        compared_if_set += _SECONDARY_TEXT_COLUMNS
+    for name in compared_if_set:
         if before[name] and before[name] != after[name]:
             return True
-    return not says_the_same(before, after)
+    return not has_same_words(before, after)
 
 
 def _history_entry(row: Mapping[str, Any], *, until: datetime) -> dict[str, Any]:

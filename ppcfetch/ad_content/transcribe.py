@@ -85,18 +85,15 @@ def transcribe_all(
         usable_models = models()
         try:
             if started_at >= next_heartbeat_at:
-                _write_heartbeat(engine, _upsert_heartbeat_sql(name, fmean(durations)))
+                _change_heartbeat(engine, _upsert_heartbeat_sql(name, fmean(durations)))
                 next_heartbeat_at = started_at + REPORT_SECONDS
 
             # New pictures come first, then stored pictures that may now be read better.
-            has_transcribed = transcribe_next(engine, read, usable_models)
-            if has_transcribed:
+            if transcribe_next(engine, read, usable_models):
                 durations.append(time.monotonic() - started_at)
                 continue
-            if usable_models:
-                is_scanning = rereading.next(usable_models)
-                if is_scanning:
-                    continue
+            if usable_models and rereading.advance(usable_models):
+                continue
 
             when_idle()
             timeout = next_heartbeat_at - started_at
@@ -108,7 +105,7 @@ def transcribe_all(
             when_idle()
             stopping.wait(IDLE_SECONDS)
     with suppress(DatabaseUnavailable):
-        _write_heartbeat(engine, t"DELETE FROM facts WHERE name = 'transcriber'")
+        _change_heartbeat(engine, t"DELETE FROM facts WHERE name = 'transcriber'")
 
 
 @contextmanager
@@ -119,7 +116,7 @@ def sending_heartbeats(engine: Engine, name: str) -> Iterator[None]:
     def report() -> None:
         while not done.is_set():
             with suppress(DatabaseUnavailable):
-                _write_heartbeat(engine, _upsert_heartbeat_sql(name, _GUESSED_SECONDS))
+                _change_heartbeat(engine, _upsert_heartbeat_sql(name, _GUESSED_SECONDS))
             done.wait(REPORT_SECONDS)
 
     reporter = Thread(target=report, daemon=True)
@@ -174,7 +171,7 @@ class Rereading:
     """Scans stored pictures in hash order, and redoes those that improved OCR may read better."""
 
     def __init__(self, engine: Engine, read: AnyReader, *, step: int = 1_000) -> None:
-        """Scan up to `step` ads per call of `next`."""
+        """Scan up to `step` ads per call of `advance`."""
         self._engine = engine
         self._read = read
         self._step = step
@@ -183,7 +180,7 @@ class Rereading:
         self._last_hash = _START_OF_SCAN
         self._rescan_at = 0.0
 
-    def next(self, models: Sequence[str]) -> bool:
+    def advance(self, models: Sequence[str]) -> bool:
         """Transcribe at most one picture again; return False if the scan has recently finished."""
         is_rescan_due = not self._is_scanning and time.monotonic() >= self._rescan_at
         if is_rescan_due or models != self._models:
@@ -289,7 +286,8 @@ def _upsert_heartbeat_sql(name: str, seconds: float) -> Template:
     return upsert_fact_sql(t"'transcriber'", heartbeat)
 
 
-def _write_heartbeat(engine: Engine, statement: Template) -> None:
+def _change_heartbeat(engine: Engine, statement: Template) -> None:
+    """Run a statement that writes or deletes the heartbeat, unless this release is outdated."""
     with translate_db_errors(), engine.begin() as connection:
         refuse_if_outdated(connection)
         run_sql(connection, statement)

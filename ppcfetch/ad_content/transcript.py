@@ -26,7 +26,7 @@ from ppcfetch.ad_content.ocr.engine import Transcript
 from ppcfetch.ad_content.store import (
     derived_columns,
     domain_named_in,
-    says_the_same,
+    has_same_words,
     words_to_columns,
 )
 from ppcfetch.ad_content.window import lock_advertisers
@@ -67,7 +67,10 @@ def set_tried_sql(models: Sequence[str]) -> Template:
     return t"""
         tried_version = {VERSION:literal}, tried_models = ARRAY(
             SELECT unnest(CAST({list(models)} AS text[]))
-            UNION SELECT unnest(tried_models) WHERE tried_version = {VERSION:literal} ORDER BY 1
+            UNION
+            -- The earlier attempts count only if the same version of the code made them.
+            SELECT unnest(tried_models) WHERE tried_version = {VERSION:literal}
+            ORDER BY 1
         )
     """
 
@@ -106,19 +109,23 @@ def cached_transcript(
             read_by, unread
         FROM ad_content
         WHERE picture = {picture}
-            AND (source = 'picture' OR (source IS NULL AND picture_text IS NOT NULL))
-            AND tried_version = {VERSION:literal} AND transcribe_at IS NULL
+            AND (
+                source = 'picture'  -- It was read as a text ad,
+                OR (source IS NULL AND picture_text IS NOT NULL)  -- as a banner, or in vain.
+            )
+            AND tried_version = {VERSION:literal}
+            AND transcribe_at IS NULL  -- No process is reading it again.
             AND NOT {is_outdated_sql(models)}
         LIMIT 1
     """
     ad = run_sql(connection, transcript_query).one_or_none()
     if ad is None:
         return None
-    found = ad.picture_text
+    text = ad.picture_text
     if ad.source == TextOrigin.PICTURE:
         sitelinks = tuple(ad.sitelinks)
-        found = Words(ad.headline, ad.description, ad.display_url, ad.business, sitelinks=sitelinks)
-    return Transcript(found, _model_that_read(ad), ad.unread or UNCLEAR)
+        text = Words(ad.headline, ad.description, ad.display_url, ad.business, sitelinks=sitelinks)
+    return Transcript(text, _model_that_read(ad), ad.unread or UNCLEAR)
 
 
 def store_transcript(
@@ -145,10 +152,10 @@ def store_transcript(
     """
     for ad in run_sql(connection, lock_waiting_ads).all():
         was_read_by_missing_model = ad.read_by and _model_that_read(ad) not in models
-        if is_broken_text(transcript.found):
+        if is_broken_text(transcript.text):
             # The archive sometimes serves an error picture in place of the ad. Undo that download.
             restore_content(connection, ad, picture)
-        elif was_read_by_missing_model and not transcript.found:
+        elif was_read_by_missing_model and not transcript.text:
             # This process lacks the model that read the stored text, so keep that text.
             record_try = t"""
                 UPDATE ad_content SET transcribe_at = NULL, {set_tried_sql(models)}
@@ -163,14 +170,14 @@ def _write_transcript(
     connection: Connection, ad: Row[Any], transcript: Transcript, models: Sequence[str]
 ) -> None:
     """Replace one ad's text with a transcript, and end its reservation."""
-    if isinstance(transcript.found, Words):
-        words = _with_corrected_url(transcript.found, ad.targets)
+    if isinstance(transcript.text, Words):
+        words = _with_corrected_url(transcript.text, ad.targets)
         source = TextOrigin.PICTURE
         banner_text = None
     else:
         words = Words()
         source = None
-        banner_text = transcript.found
+        banner_text = transcript.text
     columns = words_to_columns(words, source)
     columns["picture_text"] = banner_text
     derived = derived_columns(columns)
@@ -184,8 +191,8 @@ def _write_transcript(
 
     read_by = None
     unread_reason = None
-    if not transcript.found:
-        unread_reason = transcript.unread
+    if not transcript.text:
+        unread_reason = transcript.failure_reason
     elif transcript.model:
         read_by = f"{transcript.model}/{VERSION}"
 
@@ -223,4 +230,4 @@ def _has_same_text(history_entry: dict[str, Any], columns: dict[str, Any]) -> bo
         return False  # keep exact text in the history: it is more reliable and may be fuller
     # The history stores a banner's loose words as a description.
     description = columns["description"] or columns["picture_text"]
-    return says_the_same(history_entry, {**columns, "description": description})
+    return has_same_words(history_entry, {**columns, "description": description})

@@ -86,7 +86,8 @@ class Completeness(NamedTuple):
 class Activity:
     """A domain's running ads by day, as of its last complete check.
 
-    Every series has one number for each day from `first_day` on. Unused formats are left out.
+    Index 0 of every series is `first_day`. `starts` and `ended` include the day of the check, and
+    the other lists end on the day before. Unused formats are left out.
     """
 
     checked_on: date
@@ -199,12 +200,13 @@ class Activity:
         return sum(counts) / len(counts)
 
     def _was_any_ad_shown(self, first: date, last: date) -> bool:
+        # The counts of the first three days prove nothing: they include ads that ended earlier.
         after_lag = self._slice(first + timedelta(days=LAG_DAYS), last)
         if any(self._daily_counts[after_lag]) or any(self.levels_between(first, last)):
             return True
         return self.last_shown_on is not None and first <= self.last_shown_on <= last
 
-    def began_between(self, first: date, last: date) -> Mapping[date, int]:
+    def started_by_day(self, first: date, last: date) -> Mapping[date, int]:
         """Return how many ads were first shown on each day of a period, omitting zeros."""
         days = self._slice(first, last)
         starts = zip(*(series[days] for series in self.starts.values()), strict=True)
@@ -217,7 +219,8 @@ class Activity:
 
     def just_ended(self, day: date) -> Mapping[date, int]:
         """Return the ads that count on a day and are known to have ended, by their last day."""
-        # An ad is known to have ended once others were shown well after it, or the lag is over.
+        # A last showing on 10 May may just be the archive's lag. The ad has surely ended if other
+        # ads were shown on 12 May or later, or if the check was on 14 May or later.
         latest_showing = self.last_shown_on or self.first_day
         well_before_others = latest_showing - timedelta(days=_MIN_DAYS_BEHIND)
         before_lag = self.checked_on - timedelta(days=LAG_DAYS + 1)
@@ -264,7 +267,7 @@ class Activity:
         level_today = self._levels_with_rare[-1] + began_today
         return is_fast and level_today >= LAUNCH_GROWTH * previous_peak
 
-    def started(self, first: date, last: date) -> Mapping[AdFormat, int]:
+    def started_by_format(self, first: date, last: date) -> Mapping[AdFormat, int]:
         """Return how many ads of each format were first shown in a period, the most first."""
         days = self._slice(first, last)
         counts = [(ad_format, sum(starts[days])) for ad_format, starts in self.starts.items()]
@@ -272,7 +275,7 @@ class Activity:
         return {ad_format: ads for ad_format, ads in counts if ads}
 
     def _count_started(self, first: date, last: date) -> int:
-        return sum(self.started(first, last).values())
+        return sum(self.started_by_format(first, last).values())
 
     @cached_property
     def _daily_counts(self) -> Sequence[int | None]:

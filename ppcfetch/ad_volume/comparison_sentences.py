@@ -261,7 +261,7 @@ def _describe_replaced(activity: Activity, day: date, today: date) -> str:
 
 
 def _began_in_week_until(activity: Activity, day: date) -> Mapping[date, int]:
-    return _trim_outlying_days(activity.began_between(day - (WEEK - 1) * _DAY, day))
+    return _trim_outlying_days(activity.started_by_day(day - (WEEK - 1) * _DAY, day))
 
 
 def _trim_outlying_days(ads_by_day: Mapping[date, int]) -> Mapping[date, int]:

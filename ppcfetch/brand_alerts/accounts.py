@@ -31,9 +31,9 @@ class BrandAccount:
     ads: int
     verdict: Verdict | None
     """The verdict that the user has given, if any."""
-    seen_as: Verdict | None = None
+    effective_verdict: Verdict | None = None
     """The effective verdict for the user, which may also be an operator's or inferred."""
-    if_allowed: Verdict = Verdict.PARTNER
+    verdict_if_allowed: Verdict = Verdict.PARTNER
     """The verdict to store if the user ticks this account."""
 
     @property
@@ -82,8 +82,8 @@ def read_brand_accounts(
                 name=unique_names.get(account_id) or sanitise_text(name) or account_id,
                 ads=ads,
                 verdict=user_verdicts.get(account_id),
-                seen_as=account.verdict,
-                if_allowed=_verdict_if_allowed(account),
+                effective_verdict=account.verdict,
+                verdict_if_allowed=_verdict_if_allowed(account),
             )
         )
     return offered

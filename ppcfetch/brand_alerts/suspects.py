@@ -82,6 +82,7 @@ def plan_checks(connection: Connection, alert_id: int) -> None:
     is_known_to_be_empty = t"""(
         SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target
     )"""
+    # `FINDINGS` supplies each suspect's `target` and `review`, and `named`, the word in its name.
     suspects_to_check = t"""
         SELECT target,
             CASE WHEN is_empty OR is_cleared THEN interval '7 days' ELSE interval '1 day' END
@@ -117,10 +118,12 @@ def cancel_oversized_checks(engine: Engine) -> None:
         # Selects scheduled checks that have shown a suspect to have too many ads. Includes checks
         # that have just stopped at their spending limit, which the schedule would continue.
         oversized_checks_query = t"""
-            SELECT alert.id, user_id, target FROM fetches
-            JOIN brand_alerts alert ON user_id = asked_by
-            JOIN brand_findings ON alert_id = alert.id AND target = fetches.domain
-            WHERE reason = 'schedule' AND total_lower >= {LARGE_SUSPECT_ADS:literal}
+            SELECT alert.id, alert.user_id, finding.target
+            FROM fetches
+            JOIN brand_alerts alert ON alert.user_id = fetches.asked_by
+            JOIN brand_findings finding
+                ON finding.alert_id = alert.id AND finding.target = fetches.domain
+            WHERE fetches.reason = 'schedule' AND fetches.total_lower >= {LARGE_SUSPECT_ADS:literal}
                 AND fetches.id IN (
                     SELECT id FROM fetches WHERE state = 'active'
                     UNION ALL
@@ -140,8 +143,8 @@ def update_suspects(
 ) -> int:
     """Store the suggested suspects of one due alert, and request newer suggestions.
 
-    Return 1, or 0 if no alert is due. Requests are made only with `searches_names`, and within
-    `pages_per_day`, the user's daily allowance.
+    Return the number of alerts processed, which is 0 if none is due. Requests are made only with
+    `searches_names`, and within `pages_per_day`, the user's daily allowance.
     """
     alert = _lock_due_alert(connection)
     if alert is None:

@@ -39,8 +39,8 @@ _DAY = timedelta(days=1)
 
 
 @dataclass(frozen=True, slots=True)
-class CompleteCheck:
-    """A check that has just ended, and whose result is accepted."""
+class AcceptedCheck:
+    """A complete or partial check that has just ended, and whose result is accepted."""
 
     domain: str
     check_id: int
@@ -73,7 +73,7 @@ class _History(NamedTuple):
     """Whether this is a full check, and the domain has removed ads that may have reappeared."""
 
 
-def write_events(raw: RawConnection, check: CompleteCheck, *, is_partial: bool = False) -> None:
+def write_events(raw: RawConnection, check: AcceptedCheck, *, is_partial: bool = False) -> None:
     """Store a check's events, and queue the slower work. The caller must lock the domain."""
     history = _read_history(raw, check)
     is_first = history.tracked_from is None and not is_partial
@@ -93,7 +93,7 @@ def _write_partial_check(context: CheckContext, history: _History) -> None:
     _insert_new_ad_events(context)
 
 
-def _write_complete_check(context: CheckContext, check: CompleteCheck, history: _History) -> None:
+def _write_complete_check(context: CheckContext, check: AcceptedCheck, history: _History) -> None:
     if context.is_first:
         context.insert_domain_event(Kind.TRACKING_BEGAN, day=context.today, ads=check.found)
 
@@ -113,7 +113,8 @@ def _write_complete_check(context: CheckContext, check: CompleteCheck, history: 
     recent_ads = _insert_new_ad_events(context)
 
     _queue_count(context)
-    # Older ads were not in `pending_ads`, so their events must be backfilled.
+    # `pending_ads` has only recently started ads. If more ads than those were added, the others are
+    # older, and their events must be backfilled.
     has_older_ads = recent_ads < (history.added_ads or 0) or (context.is_first and check.found > 0)
     if has_older_ads or check.may_fill_gap:
         _queue_backfill(context, history.tracked_from or context.today)
@@ -121,7 +122,7 @@ def _write_complete_check(context: CheckContext, check: CompleteCheck, history: 
         _queue_phrase_endings(context)
 
 
-def _read_history(raw: RawConnection, check: CompleteCheck) -> _History:
+def _read_history(raw: RawConnection, check: AcceptedCheck) -> _History:
     # `fetches` has one row for each check.
     select_history = t"""
         SELECT previous.checked_at AS previous_checked_at,
@@ -159,7 +160,7 @@ def _read_history(raw: RawConnection, check: CompleteCheck) -> _History:
 
 
 def _build_context(
-    raw: RawConnection, check: CompleteCheck, history: _History, *, is_first: bool
+    raw: RawConnection, check: AcceptedCheck, history: _History, *, is_first: bool
 ) -> CheckContext:
     today = archive_day(check.as_of or check.finished_at)
     previous_day = today
@@ -187,59 +188,59 @@ def _build_context(
     )
 
 
-def _insert_new_ad_events(check: CheckContext) -> int:
+def _insert_new_ad_events(context: CheckContext) -> int:
     """Turn the domain's `pending_ads` into events by advertiser and day. Return how many ads."""
     insert_events = t"""
-        WITH found AS (
+        WITH recent_ads AS (
             DELETE FROM pending_ads
-            WHERE domain = {check.domain}
+            WHERE domain = {context.domain}
             RETURNING *, {archive_day_sql(t"first_shown")} AS day
         )
         INSERT INTO events (
             domain, kind, fetch_id, known_at,
             advertiser_id, day, ads, creative_ids, is_news, only_warns
         )
-        SELECT {check.domain}, {Kind.NEW_ADS}, {check.id}, {check.finished_at},
+        SELECT {context.domain}, {Kind.NEW_ADS}, {context.id}, {context.finished_at},
             advertiser_id, day, count(*),
             (array_agg(creative_id ORDER BY first_shown DESC, creative_id))[:{MAX_AD_IDS:literal}],
             is_new OR only_warns, only_warns
-        FROM found,
-            LATERAL (SELECT day > {check.old_until} AS is_new) AS dated,
-            -- An old ad that is running still warns those who marked its advertiser as
-            -- "somebody else".
-            LATERAL (SELECT may_warn AND NOT (is_new OR {check.is_first}) AS only_warns) AS older
+        FROM recent_ads,
+            LATERAL (SELECT day > {context.old_until} AS is_new) AS dated,
+            -- `may_warn` is set for a running ad of an advertiser that a user has marked as
+            -- "somebody else". Even if that ad is old, its event warns such users, but no others.
+            LATERAL (SELECT may_warn AND NOT (is_new OR {context.is_first}) AS only_warns) AS older
         GROUP BY advertiser_id, day, is_new, only_warns
         ORDER BY day, advertiser_id
         RETURNING ads
     """
-    return sum(event.ads for event in check.run(insert_events).fetchall())
+    return sum(event.ads for event in context.run(insert_events).fetchall())
 
 
-def _queue_count(check: CheckContext) -> None:
+def _queue_count(context: CheckContext) -> None:
     """Queue the count of ads by day, which also detects launches and stops; see `activity`."""
-    news_from = check.today if check.is_first else check.previous_day + _DAY
-    check.run(t"""
+    news_from = context.today if context.is_first else context.previous_day + _DAY
+    context.run(t"""
         INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
-        VALUES ({check.domain}, 'activity', {check.today}, {check.today}, {news_from})
+        VALUES ({context.domain}, 'activity', {context.today}, {context.today}, {news_from})
         {MERGE_DAYS_SQL}
     """)
 
 
-def _queue_backfill(check: CheckContext, tracked_from: date) -> None:
+def _queue_backfill(context: CheckContext, tracked_from: date) -> None:
     """Queue the events of the past; see `past`."""
-    check.run(t"""
+    context.run(t"""
         INSERT INTO event_queue (domain, task, first_day, last_day)
-        VALUES ({check.domain}, 'past', {tracked_from - BACKFILL_PERIOD}, {check.today})
+        VALUES ({context.domain}, 'past', {tracked_from - BACKFILL_PERIOD}, {context.today})
         {MERGE_DAYS_SQL}
     """)
 
 
-def _queue_phrase_endings(check: CheckContext) -> None:
+def _queue_phrase_endings(context: CheckContext) -> None:
     """Queue the search for phrases that have ended, if the words of any ad have been read."""
-    first_day = check.previous_day + _DAY
-    check.run(t"""
+    first_day = context.previous_day + _DAY
+    context.run(t"""
         INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
-        SELECT {check.domain}, 'endings', {first_day}, {check.today}, {first_day}
-        WHERE EXISTS (SELECT FROM ad_versions WHERE domain = {check.domain})
+        SELECT {context.domain}, 'endings', {first_day}, {context.today}, {first_day}
+        WHERE EXISTS (SELECT FROM ad_versions WHERE domain = {context.domain})
         {MERGE_DAYS_SQL}
     """)

@@ -39,22 +39,6 @@ _REPORT_PICTURES_SQL = t"""
 SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures
 """
 
-# The current and the replaced pictures of the advertisers in the table `marks` of `_pins_sql`.
-_MARKED_PICTURES_SQL = t"""
-SELECT advertiser_id, picture
-FROM domain_advertisers
-CROSS JOIN LATERAL (
-    SELECT picture FROM ad_content
-    WHERE domain = domain_advertisers.domain AND advertiser_id = domain_advertisers.advertiser_id
-        AND picture IS NOT NULL
-    OFFSET 0  -- Forces a lookup per advertiser and domain.
-) current_pictures
-WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
-UNION
-SELECT advertiser_id, picture FROM earlier_pictures
-WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
-"""
-
 
 def _pins_sql(user_filter: Template) -> Template:
     """Return a query with a row per pin of a picture; `is_kept` says whether it fits the quota.
@@ -66,6 +50,22 @@ def _pins_sql(user_filter: Template) -> Template:
         FROM ({MARKS_SQL}) marked
         WHERE {user_filter}
         GROUP BY set_by, advertiser_id
+    """
+    # The current and the replaced pictures of those advertisers, which the query calls `marks`.
+    marked_pictures = t"""
+        SELECT advertiser_id, picture
+        FROM domain_advertisers
+        CROSS JOIN LATERAL (
+            SELECT picture FROM ad_content
+            WHERE domain = domain_advertisers.domain
+                AND advertiser_id = domain_advertisers.advertiser_id
+                AND picture IS NOT NULL
+            OFFSET 0  -- Forces a lookup per advertiser and domain.
+        ) current_pictures
+        WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
+        UNION
+        SELECT advertiser_id, picture FROM earlier_pictures
+        WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
     """
     pins_by_marks = t"""
         SELECT set_by, by_operator, set_at, advertiser_id, picture,
@@ -86,7 +86,7 @@ def _pins_sql(user_filter: Template) -> Template:
         ) ad_pictures
         WHERE {user_filter}
     """
-    # Their infinite time puts these pins last in the quota.
+    # Pins fill the quota in order of `set_at`, so 'infinity' puts report links after saved ads.
     pins_by_report_links = t"""
         SELECT set_by, false AS by_operator, 'infinity' AS set_at, advertiser_id, picture,
             false AS is_by_mark, NULL AS saved_ad_id
@@ -95,7 +95,7 @@ def _pins_sql(user_filter: Template) -> Template:
     """
     return t"""
         WITH marks AS ({marked_advertisers}),
-            marked_pictures AS ({_MARKED_PICTURES_SQL}),
+            marked_pictures AS ({marked_pictures}),
             pins AS ({pins_by_marks} UNION ALL {pins_by_saved_ads} UNION ALL {pins_by_report_links})
         SELECT set_by, by_operator, advertiser_id, is_by_mark, saved_ad_id, picture,
             (by_operator OR row_number() OVER quota_order <= {MAX_KEPT_PICTURES:literal}) AS is_kept

@@ -76,11 +76,11 @@ def accounts_for_viewer(
         return {}
     domains = {domain for domain, _advertiser in records}
     verdicts = read_user_verdicts(connection, domains, viewer)
-    flagged: Collection[AdvertiserKey] = ()
+    marked_by_others: Collection[AdvertiserKey] = ()
     if viewer is not None:
-        flagged = read_flagged(connection, domains, viewer)
+        marked_by_others = read_flagged(connection, domains, viewer)
     return {
-        key: AdvertiserAccount(record, verdicts.get(key), key in flagged)
+        key: AdvertiserAccount(record, verdicts.get(key), key in marked_by_others)
         for key, record in records.items()
     }
 
@@ -94,8 +94,8 @@ def read_records(
     rows = _read_histories(connection, keys)
     records = {key: _record_from_row(row) for key, row in rows.items()}
 
-    # Having most ads can prove ownership, unless the majority is a recent flood. Ruling that out
-    # takes another query, so it is done only for the advertisers that might qualify.
+    # An advertiser with a similar name and most of the ads may be the owner (`may_be_main`), unless
+    # its majority is a recent flood. Ruling that out takes another query, which only those need.
     candidates = {key: rows[key] for key, record in records.items() if record.may_be_main}
     for key, early_share in _read_early_shares(connection, candidates).items():
         records[key] = replace(records[key], early_share=early_share)
@@ -172,6 +172,7 @@ def _read_early_shares(
                 AND day > requested.cutoff
         ) AS recent
     """
+    # The early ads are all ads minus the recent ones.
     shares = {}
     for recent in run_sql(connection, count_recent_ads, plan_once=True):
         key = recent.domain, recent.id

@@ -72,7 +72,7 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
         access=_preview_access(tools, limiters),
         steps=tools.steps,
         # The number of a domain's ads whose content is read automatically.
-        window=settings.previews,
+        preview_limit=settings.previews,
     )
     sender = NotificationSender(settings.links_to, settings.mail_server, settings.private_networks)
     handlers[MESSAGE] = partial(
@@ -180,7 +180,7 @@ def _content_handlers(
             access=access,
             database=database,
             steps=steps,
-            window=settings.previews,
+            preview_limit=settings.previews,
             countries=allowed_placements(archive.only_country, settings.placements),
         )
 

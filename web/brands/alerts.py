@@ -218,7 +218,7 @@ def _preticked_accounts(accounts: Sequence[BrandAccount], *, is_new_alert: bool)
     """
     advertiser_ids = []
     for account in accounts:
-        seems_allowed = account.seen_as in {Verdict.OWN, Verdict.PARTNER}
+        seems_allowed = account.effective_verdict in {Verdict.OWN, Verdict.PARTNER}
         if account.is_allowed or (is_new_alert and seems_allowed):
             advertiser_ids.append(account.advertiser_id)
     return advertiser_ids
@@ -249,8 +249,8 @@ def _submitted_verdicts(accounts: Sequence[BrandAccount]) -> Mapping[str, Verdic
         is_ticked = account.advertiser_id in ticked_ids
         if is_ticked and account.is_allowed:  # The user's earlier verdict stays.
             changes[account.advertiser_id] = account.verdict
-        elif is_ticked:  # `if_allowed` is the verdict that a new tick gives this account.
-            changes[account.advertiser_id] = account.if_allowed
+        elif is_ticked:  # `verdict_if_allowed` is the verdict that a new tick gives this account.
+            changes[account.advertiser_id] = account.verdict_if_allowed
         elif account.is_allowed and account.advertiser_id in ids_shown_as_allowed:
             # Remove only a verdict that this form showed, not one given elsewhere meanwhile.
             changes[account.advertiser_id] = None

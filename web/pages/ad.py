@@ -13,7 +13,6 @@ from http import HTTPStatus
 from flask import abort, g, make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response
 
-from ppcfetch.ad_content.store import MAX_EARLIER
 from ppcfetch.ad_content.window import unread_among
 from ppcfetch.archive.ad import Ad
 from ppcfetch.archive.content import TextOrigin
@@ -48,6 +47,9 @@ from web.pages import blueprint
 from web.pages.visible_ad import read_visible_ad
 from web.rendering.formatting import ad_text, archive_ad
 from web.rendering.template_globals import archive_name
+
+MAX_EXPANDED_VERSIONS = 20
+"""How many earlier texts an ad's page shows expanded. All of them are stored."""
 
 PLATFORM_LABELS: Mapping[Platform, str] = {
     Platform.SEARCH: _("Google Search"),
@@ -106,7 +108,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         resumes_at=backlog.downloads.resumes_at if stage == "resting" else None,
         is_unread=page.lacks_words or catalogue.read(unread_among, domain, [ad_key]),
         is_htmx=is_htmx,
-        expanded_versions=MAX_EARLIER,
+        expanded_versions=MAX_EXPANDED_VERSIONS,
         title=title_of(stored),
         offer_steps=_price_histories(stored),
         kind=AD_KIND_LABELS[stored.ad.format],

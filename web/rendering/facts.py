@@ -312,7 +312,7 @@ def _describe_started(facts: Facts, already_mentioned: int, today: date) -> str:
 
     `already_mentioned` is the number of new ads that the caveat before this sentence names, or 0.
     """
-    ads_by_format = facts.activity.started(facts.period.first, facts.period.last)
+    ads_by_format = facts.activity.started_by_format(facts.period.first, facts.period.last)
     total = sum(ads_by_format.values())
     known_until = facts.activity.known_until
     if known_until is None or facts.activity.completeness.is_lower_bound:
@@ -357,7 +357,7 @@ def _explain_mismatch(facts: Facts) -> str:
     if not (comparison.is_average and comparison.ads) or activity.completeness.is_lower_bound:
         return ""
     average = rounded(comparison.ads)
-    began = sum(activity.started(period.first, period.last).values())
+    began = sum(activity.started_by_format(period.first, period.last).values())
 
     # Say 50 ads began but the average is 20: others ended, or they ran one after another.
     if began > average:

@@ -44,7 +44,7 @@ def _underlying_data(report: CompetitorReport) -> object:
         (
             domain,
             facts.numbers,
-            sorted(facts.activity.started(facts.period.first, facts.period.last).items()),
+            sorted(facts.activity.started_by_format(facts.period.first, facts.period.last).items()),
         )
         for domain, facts in report.facts.items()
     ]

@@ -7,6 +7,9 @@ For the Russian headline, that means the Cyrillic model first, and the Latin mod
 A model's result is dropped if any row (one line of text) is illegible. Otherwise it is accepted at
 once if its confidence is high. If no result is that good, the best one is taken, provided that it
 reaches `MIN_CONFIDENCE`. Confidences run from 0 to 100, and likelihoods from 0 to 1.
+
+Vietnamese looks like other accented Latin text, and a Latin model drops its accents without losing
+confidence. So it is recognised by the words that a Latin model reads (`may_be_vietnamese`).
 """
 
 import re
@@ -34,20 +37,21 @@ MIN_ROW_CONFIDENCE = 65
 """Below this mean confidence a row counts as illegible."""
 MIN_WORD_CONFIDENCE = 25
 """Below this confidence a word counts as unreadable."""
-POSSIBLE = 0.05
+_MIN_LIKELIHOOD_TO_TRY = 0.05
 """The likelihood at which a writing system is worth trying."""
-LIKELY = 0.6
+_MIN_LIKELIHOOD_IF_PRESENT = 0.6
 """The likelihood above which a writing system is considered present in a row."""
-MAX_TRIED = 3
+_MAX_OTHER_SYSTEMS = 3
 """How many writing systems are tried besides Latin."""
 DEADLINE_MS = 60_000
 """Noise can keep Tesseract busy for ever; on a busy machine, an ordinary picture takes seconds."""
 
 _TWO_LETTERS_PATTERN = re.compile(r"[^\W\d_]{2}")
-_ACCENT_PATTERN = re.compile(r"[\u00c0-\u024f\u1e00-\u1eff]")
+_ACCENT_PATTERN = re.compile(r"[\u00c0-\u024f\u1e00-\u1eff]")  # Latin letters such as é and ệ.
 _VOWELS_PATTERN = re.compile(r"(?:[aeiouy][\u0300-\u036f]*)+", re.IGNORECASE)
+"""A run of vowels, in text whose accents are separate characters (NFD)."""
 _DISTINCTIVE_LETTERS = {
-    VIETNAMESE: "[\u01a0\u01af\u1ea0-\u1ef9]",
+    VIETNAMESE: "[\u01a0\u01af\u1ea0-\u1ef9]",  # Letters such as ơ, ư and ạ.
     "Cyrillic": "[бджзилфцчшщыьэюяй]",
     "Greek": "[γδθλξπσφψωάέήίώ]",
 }
@@ -96,7 +100,7 @@ class OcrAttempt:
         ]
         # A Vietnamese word is one syllable, so it has only one group of vowels.
         polysyllabic_count = sum(len(_VOWELS_PATTERN.findall(text)) > 1 for text in accented)
-        return 5 * polysyllabic_count < len(accented)
+        return polysyllabic_count < len(accented) / 5
 
     def is_plausible_for(self, writing_system: str) -> bool:
         """Return whether all rows are legible, and the text seems to be in the writing system."""
@@ -181,6 +185,7 @@ class Models:
         """
         candidates = _guess_writing_systems(rows)
         plausible_attempts: list[OcrAttempt] = []
+        # `_try_models` may add further candidates while this loop runs.
         while system := candidates.take_next():
             is_unlikely = system not in {*candidates.present, LATIN, VIETNAMESE}
             if is_unlikely and _any_confident(plausible_attempts):
@@ -229,7 +234,10 @@ class Models:
             return words
         latin_words = self.read_row(self.names(LATIN)[0], row)
         lowest_confidence = min((word.confidence for word in latin_words), default=0)
-        if lowest_confidence >= HIGH_CONFIDENCE and likelihoods(row)[LATIN] > LIKELY:
+        if (
+            lowest_confidence >= HIGH_CONFIDENCE
+            and likelihoods(row)[LATIN] > _MIN_LIKELIHOOD_IF_PRESENT
+        ):
             return latin_words
         # The row mixes alphabets, so choose between the two models word by word.
         return [_better_reading(word, latin_words) for word in words]
@@ -271,7 +279,7 @@ def _guess_writing_systems(rows: Sequence[Image.Image]) -> _Candidates:
     for system in ranked:
         if system == VIETNAMESE:
             continue  # French has the same shapes.
-        is_likely_in_a_row = any(odds[system] > LIKELY for odds in odds_by_row)
+        is_likely_in_a_row = any(odds[system] > _MIN_LIKELIHOOD_IF_PRESENT for odds in odds_by_row)
         if system == ranked[0] or is_likely_in_a_row:
             present.append(system)
     return _Candidates(ranked, present)
@@ -285,8 +293,12 @@ def _rank_writing_systems(
     for system in SYSTEM_NAMES:
         mean_odds[system] = fmean([odds[system] for odds in odds_by_row], weights=widths)
     ranked = sorted(SYSTEM_NAMES, key=lambda system: mean_odds[system], reverse=True)
-    possible = [system for system in ranked if system != LATIN and mean_odds[system] >= POSSIBLE]
-    chosen = {LATIN, *possible[:MAX_TRIED]}
+    possible = [
+        system
+        for system in ranked
+        if system != LATIN and mean_odds[system] >= _MIN_LIKELIHOOD_TO_TRY
+    ]
+    chosen = {LATIN, *possible[:_MAX_OTHER_SYSTEMS]}
     if ranked[0] in _HAN:
         chosen.update(_HAN)
     return [system for system in ranked if system in chosen]
@@ -304,7 +316,7 @@ def _non_latin_system(
             is_wide_enough_to_classify = right - left > 2 * row.height
             if word.confidence < MIN_CONFIDENCE and is_wide_enough_to_classify:
                 odds = likelihoods(row.crop((left, 0, right, row.height)))
-                if odds[LATIN] + odds[VIETNAMESE] < POSSIBLE:
+                if odds[LATIN] + odds[VIETNAMESE] < _MIN_LIKELIHOOD_TO_TRY:
                     return max(odds, key=lambda system: odds[system])
     return None
 
@@ -320,7 +332,9 @@ def _better_reading(word: OcrWord, latin_words: Sequence[OcrWord]) -> OcrWord:
 def _overlap(first: OcrWord, second: OcrWord) -> bool:
     """Return whether two words share more than half of the width that they cover together."""
     lefts, _tops, rights, _bottoms = zip(first.box, second.box, strict=True)
-    return 2 * (min(rights) - max(lefts)) > max(rights) - min(lefts)
+    shared_width = min(rights) - max(lefts)
+    total_width = max(rights) - min(lefts)
+    return shared_width > total_width / 2
 
 
 def _prefer_latin(latin: OcrWord, word: OcrWord) -> bool:

@@ -30,12 +30,12 @@ class OcrWord:
 class Transcript:
     """The OCR result for a whole picture."""
 
-    found: Words | str = ""
+    text: Words | str = ""
     """The fields of a text ad, or the words of any other picture; empty if there are none."""
     model: str | None = None
     """The model that read the text, as named by `model.installed_models`."""
-    unread: str = UNCLEAR
-    """If nothing was found, why not: see `catalogue.unread`."""
+    failure_reason: str = UNCLEAR
+    """If `text` is empty, why: see `catalogue.unread`."""
 
 
 def confidence_in(words: Sequence[OcrWord]) -> float:

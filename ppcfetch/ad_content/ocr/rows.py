@@ -15,20 +15,24 @@ from PIL import Image, ImageChops, ImageOps, ImageStat
 
 from ppcfetch.ad_content.ocr.engine import Box
 
-INK = 185
+_INK_BRIGHTNESS = 185
 """A pixel darker than this belongs to a letter. Divider lines and frames are paler."""
 ACCENT_HEIGHT = 0.4
 """A band up to this fraction of the typical line height holds accents, or is a divider line."""
-TALL = 1.8
+_MAX_ROW_HEIGHT = 1.8
 """A band taller than this many typical line heights may be two rows that touch."""
-LOGO = 0.1
+_MAX_LOGO_WIDTH = 0.1
 """The maximum width of a logo at either end of a band, as a fraction of the picture's width."""
-BLUE = 40
+_MIN_BLUENESS = 40
 """Text counts as blue if its blue channel exceeds its red channel by more than this."""
-GOLD = 110
+_MIN_GOLDNESS = 110
 """A pixel belongs to a rating star if its red channel exceeds its blue channel by this much."""
 _FRAME_INK = 200
 """A pixel column with more ink than this (of 255) is the side of a frame, and is erased."""
+_PHRASE_GAP = 0.75
+"""A gap of this many row heights is wider than a space, and separates two phrases."""
+_LOGO_GAPS_PER_WIDTH = 50
+"""A logo stands apart from the text by at least a fiftieth of the picture's width."""
 MARGIN = 4
 
 type Span = tuple[int, int]
@@ -56,22 +60,29 @@ def rows_of(picture: Image.Image) -> list[RowImage]:
     bands = _spans(_profile(ink))
     if not bands:
         return []
-    # Weight each band by its height, so that accents and divider lines hardly count.
-    line_height = median(bottom - top for top, bottom in bands for _ in range(bottom - top))
+    line_height = _typical_line_height(bands)
     for band in bands:
         _remove_logo(ink, band, line_height)
     profile = _profile(ink)
-    bands = [
-        part
-        for band in _attach_accents(_spans(profile), line_height)
-        for part in _split_band(band, profile, line_height)
-    ]
-    return [_build_row(picture, ink, band) for band in bands]
+    rows = []
+    for band in _attach_accents(_spans(profile), line_height):
+        for part in _split_band(band, profile, line_height):
+            rows.append(_build_row(picture, ink, part))
+    return rows
+
+
+def _typical_line_height(bands: list[Span]) -> float:
+    """Return the median height of the bands, in which thin accents and dividers hardly count."""
+    heights = []
+    for top, bottom in bands:
+        height = bottom - top
+        heights += [height] * height  # A band has one vote for each row of pixels.
+    return median(heights)
 
 
 def phrase_spans(row: Image.Image) -> list[Span]:
     """Return the horizontal spans of a row's text, split at gaps wider than a space."""
-    return _columns(_ink_mask(row), gap=0.75 * row.height)
+    return _columns(_ink_mask(row), gap=_PHRASE_GAP * row.height)
 
 
 def has_ink(picture: Image.Image) -> bool:
@@ -91,16 +102,19 @@ def descends(row: Image.Image, left: int, right: int) -> bool:
         return False
     _, baseline = dense_bands[-1]
     _, _, _, ink_bottom = ink_box
-    return ink_bottom > baseline + row.height / 20
+    tolerance = row.height / 20  # Round letters reach slightly below the baseline too.
+    return ink_bottom > baseline + tolerance
 
 
 def _ink_mask(picture: Image.Image) -> Image.Image:
     """Return an image that is 255 where the picture has ink, and 0 elsewhere."""
-    return picture.convert("L").point([255] * INK + [0] * (256 - INK))
+    return picture.convert("L").point([255] * _INK_BRIGHTNESS + [0] * (256 - _INK_BRIGHTNESS))
 
 
 def _profile(ink: Image.Image) -> list[float]:
     """Return how much ink each row of pixels has, from 0 to 255."""
+    # Shrinking the image to one pixel's width averages each row, far faster than Python could.
+    # Mode "F" stores the means as C floats, which the cast reads back.
     means = ink.convert("F").resize((1, ink.height), Image.Resampling.BOX)
     return list(memoryview(means.tobytes()).cast("f"))
 
@@ -111,6 +125,7 @@ def _column_profile(ink: Image.Image) -> list[float]:
 
 def _spans(profile: list[float], *, above: float = 0) -> list[Span]:
     """Return the runs of values greater than `above`: `[0, 5, 9, 0]` gives `[(1, 3)]`."""
+    # One byte for each value lets a regular expression find the runs, which is faster than a loop.
     flags = bytes(ink > above for ink in profile)
     return [run.span() for run in re.finditer(b"\x01+", flags)]
 
@@ -130,9 +145,9 @@ def _remove_logo(ink: Image.Image, band: Span, line_height: float) -> None:
     """Erase a narrow patch at one end of a band, if the band then falls apart into several rows."""
     top, bottom = band
     strip = ink.crop((0, top, ink.width, bottom))
-    columns = _columns(strip, gap=ink.width / 50)
+    columns = _columns(strip, gap=ink.width / _LOGO_GAPS_PER_WIDTH)
     for left, right in (columns[0], columns[-1]):
-        if right - left >= LOGO * ink.width:
+        if right - left >= _MAX_LOGO_WIDTH * ink.width:
             continue
         erased = strip.copy()
         erased.paste(0, (left, 0, right, erased.height))
@@ -163,13 +178,14 @@ def _attach_accents(bands: list[Span], line_height: float) -> list[Span]:
 def _split_band(band: Span, profile: list[float], line_height: float) -> list[Span]:
     """Split a tall band into its touching rows, cutting where there is hardly any ink."""
     top, bottom = band
-    if bottom - top <= TALL * line_height:
+    if bottom - top <= _MAX_ROW_HEIGHT * line_height:
         return [band]
     # The valley is the emptiest pixel row near the middle.
-    margin = round(line_height * TALL / 3)
+    margin = round(line_height * _MAX_ROW_HEIGHT / 3)
     valley = min(range(top + margin, bottom - margin), key=profile.__getitem__)
     peak_above, peak_below = max(profile[top : valley + 1]), max(profile[valley:bottom])
-    if profile[valley] >= min(peak_above, peak_below) / 10:
+    is_almost_empty = profile[valley] < min(peak_above, peak_below) / 10
+    if not is_almost_empty:
         return [band]
     upper, lower = (top, valley), (valley + 1, bottom)
     return _split_band(upper, profile, line_height) + _split_band(lower, profile, line_height)
@@ -180,18 +196,23 @@ def _build_row(picture: Image.Image, ink: Image.Image, band: Span) -> RowImage:
     left, _, right, _ = ink.crop((0, top, ink.width, bottom)).getbbox() or (0, 0, 1, 1)
     box = (left, top, right, bottom)
     cropped = picture.crop(box)
-    red, _, blue = cropped.split()
     mask = ink.crop(box)
+    red, _, blue = cropped.split()
     blueness = ImageStat.Stat(ImageChops.subtract(blue, red), mask).median[0]
-    gold_pixels = sum(ImageChops.subtract(red, blue).histogram()[GOLD:])
-    histogram = cropped.convert("L").histogram(mask)
-    # The row's shade is the 10th percentile of its ink's brightness.
-    shade = bisect_left(list(accumulate(histogram)), sum(histogram) / 10)
+    gold_pixels = sum(ImageChops.subtract(red, blue).histogram()[_MIN_GOLDNESS:])
+    square_pixels = cropped.height**2  # A star fits into a square of the row's height.
     padded = picture.crop((left - 2, top - 1, right + 2, bottom + 1))
     return RowImage(
         picture=ImageOps.expand(padded, MARGIN, "white"),
         box=box,
-        is_blue=blueness > BLUE,
-        shade=shade,
-        has_stars=gold_pixels > cropped.height**2 / 2,
+        is_blue=blueness > _MIN_BLUENESS,
+        shade=_darkest_shade(cropped, mask),
+        has_stars=gold_pixels > square_pixels / 2,
     )
+
+
+def _darkest_shade(row: Image.Image, ink: Image.Image) -> int:
+    """Return the brightness that the darkest tenth of a row's ink does not exceed."""
+    pixels_by_brightness = row.convert("L").histogram(ink)
+    pixels_up_to_brightness = list(accumulate(pixels_by_brightness))
+    return bisect_left(pixels_up_to_brightness, sum(pixels_by_brightness) / 10)

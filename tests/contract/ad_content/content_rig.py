@@ -174,7 +174,7 @@ class Content:
             self.clock,
             self.max_wait,
         )
-        return read_previews(run, access=access, steps=self.steps, window=self.window)
+        return read_previews(run, access=access, steps=self.steps, preview_limit=self.window)
 
     def stored(self, domain: str = DOMAIN) -> dict[str, dict[str, Any]]:
         """Return what is stored about a domain's ads, by the last digits of their IDs."""

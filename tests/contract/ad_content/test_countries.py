@@ -54,7 +54,7 @@ def read(content: Content, archive: Countries, run: LoneRun) -> None:
         access=access,
         database=content.postgres.engine,
         steps=content.steps,
-        window=content.window,
+        preview_limit=content.window,
         countries=["US", "DE"],
     )
     for _ in steps:

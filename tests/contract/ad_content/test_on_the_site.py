@@ -94,7 +94,7 @@ def test_pages_say_why_a_picture_has_no_words_and_which_model_is_missing(site, c
     ads = [text_ad(number, image(number)) for number in (1, 2, 3, 4)]
     content.walked(*ads, banner := text_ad(5, image(5), format=AdFormat.IMAGE))
     content.read_all()
-    unread = [Transcript(unread=why) for why in ("Korean", "unclear", "unsupported")]
+    unread = [Transcript(failure_reason=why) for why in ("Korean", "unclear", "unsupported")]
     read = reads(*unread, Transcript(OFFER, "Tesseract Latin"), Transcript())
     while transcribe_next(content.postgres.engine, read):
         pass

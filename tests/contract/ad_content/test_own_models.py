@@ -50,7 +50,7 @@ def test_pictures_are_read_with_the_supplied_files(tmp_path, monkeypatch):
 
     def read():
         with closing(ReaderProcess(rapid_models=tmp_path)) as reader:
-            return reader.transcribe(saved(drawn(ADDRESS, HEADLINE))).found
+            return reader.transcribe(saved(drawn(ADDRESS, HEADLINE))).text
 
     assert read().headline == HEADLINE[0]
     for supplied in rapid_model_files(tmp_path):

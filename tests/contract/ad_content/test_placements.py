@@ -54,7 +54,7 @@ def work(content, **shown):
         access=access_to(archive),
         database=content.postgres.engine,
         steps=content.steps,
-        window=0,
+        preview_limit=0,
         countries=(),
     )
     list(steps)

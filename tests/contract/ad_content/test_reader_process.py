@@ -29,8 +29,8 @@ def test_it_ends_when_idle_and_comes_back_also_after_a_picture_has_killed_it():
 
         with pytest.raises(PpcFetchError, match="the OCR engine ended with code 1"):
             reader.transcribe(b"no picture")
-        assert reader.transcribe(picture).found.headline == HEADLINE[0]
+        assert reader.transcribe(picture).text.headline == HEADLINE[0]
 
         engines()[0].terminate()  # as systemd stops a service: the transcriber decides when
-        assert reader.transcribe(picture).found.headline == HEADLINE[0]
+        assert reader.transcribe(picture).text.headline == HEADLINE[0]
     assert engines() == []

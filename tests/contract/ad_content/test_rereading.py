@@ -17,7 +17,7 @@ from tests.contract.ad_content.test_transcribe import OFFER, reads
 LATIN, GREEK = "Tesseract Latin", "Tesseract Greek"
 GARBAGE = Words("va - e", ". 20% .", "shop.example")
 TEA = Transcript(Words("Πράσινο τσάι", display_url="shop.example"), GREEK)
-NO_MODEL = Transcript(unread="Greek")
+NO_MODEL = Transcript(failure_reason="Greek")
 
 
 def first_read(content, *answers, models=(LATIN,)):
@@ -33,7 +33,7 @@ def as_by_an_older_reader(content):
 
 def reread(content, read, models=(LATIN,), step=1000):
     rereading = Rereading(content.postgres.engine, read, step=step)
-    while rereading.next(models):
+    while rereading.advance(models):
         pass
 
 
@@ -67,7 +67,7 @@ def test_a_new_model_reads_only_the_pictures_that_had_no_fields(content):
     rereading = Rereading(content.postgres.engine, reads(TEA))
 
     for models in ([LATIN], [LATIN, GREEK]):
-        while rereading.next(models):
+        while rereading.advance(models):
             pass
 
     assert [ad["headline"] for ad in content.stored().values()] == ["Πράσινο τσάι", OFFER.headline]

@@ -76,7 +76,7 @@ def test_a_removal_is_told_in_place_of_a_fall_and_the_month_before_keeps_its_wor
 
     assert (activity.running_on(rival.day(-31)), said(rival, -62, -31)) == before
     assert before == (34, "previous 32 days: 14")
-    assert activity.started(rival.day(-60), rival.day(-31)) == {AdFormat.TEXT: 20}
+    assert activity.started_by_format(rival.day(-60), rival.day(-31)) == {AdFormat.TEXT: 20}
     assert said(rival) == f"about 28 before; 30 left the archive on {rival.date(-8)}"
 
 

@@ -31,7 +31,7 @@ def test_an_ad_counts_until_three_days_after_its_last_showing_on_every_day(rival
     assert activity.running_by_format == {TEXT: 3, VIDEO: 1}
     assert (activity.first_day, activity.last_day) == (rival.day(-365), rival.day(-1))
     assert activity.counts == {TEXT: [11] * 3 + [2] * 362 + [3], VIDEO: [0] * 355 + [5] * 10 + [1]}
-    assert activity.started(rival.day(-900), rival.day(5)) == {VIDEO: 5, TEXT: 1}
+    assert activity.started_by_format(rival.day(-900), rival.day(5)) == {VIDEO: 5, TEXT: 1}
     assert [activity.running_on(rival.day(day)) for day in (-366, -1, 0)] == [None, 7, 4]
 
 

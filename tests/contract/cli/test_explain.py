@@ -214,7 +214,9 @@ def test_doctor_says_how_many_pictures_wait_for_which_model(commands):
     content = Content(commands.database)
     content.walked(text_ad(1, image(1)), text_ad(2, image(1)), text_ad(3, image(2)))
     content.read()
-    while transcribe_next(commands.database.engine, lambda _picture: Transcript(unread="Thai")):
+    while transcribe_next(
+        commands.database.engine, lambda _picture: Transcript(failure_reason="Thai")
+    ):
         pass
 
     [found] = [one for one in commands.json("doctor") if one["check"] == "OCR models"]

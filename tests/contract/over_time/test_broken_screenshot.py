@@ -85,7 +85,7 @@ def test_labels_that_were_stored_as_words_are_taken_back_when_read_again(start):
     shop.run("UPDATE ad_content SET picture_text = :labels, tried_version = NULL", labels=LABELS)
 
     rereading = Rereading(shop.site.worker.engine, lambda _body: Transcript(LABELS, "Latin"))
-    while rereading.next(["Latin"]):
+    while rereading.advance(["Latin"]):
         pass
 
     assert shop.run(SAID) == before

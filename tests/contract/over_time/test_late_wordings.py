@@ -63,7 +63,7 @@ class Follower(Person):
 
     def reread(self, transcript, models):
         rereading = Rereading(self.product.engine, lambda _body: transcript)
-        while rereading.next(models):
+        while rereading.advance(models):
             pass
 
     def hears(self):
@@ -137,7 +137,7 @@ def test_a_wording_that_is_being_committed_comes_in_the_next_notification(produc
     ("older", "told"), [("We Resole Boots", []), ("Tents", ["We Resole Boots"])]
 )
 def test_a_new_model_reads_the_older_pictures_before_its_wordings_count(ada, older, told):
-    ada.transcribe(OLD, Transcript(unread="thai"), ["latin"])
+    ada.transcribe(OLD, Transcript(failure_reason="thai"), ["latin"])
     ada.check(OLD, NEW)
     ada.transcribe(NEW, Transcript(Words("We Resole Boots"), "thai"), ["latin", "thai"])
     assert ada.hears() == NOTHING
@@ -164,7 +164,7 @@ def test_words_of_two_versions_of_the_reader_are_not_compared(product, ada, misr
 
 
 def test_a_wording_waits_only_a_week_for_a_transcriber_that_has_stopped(product, ada):
-    ada.transcribe(OLD, Transcript(unread="thai"), ["latin"])
+    ada.transcribe(OLD, Transcript(failure_reason="thai"), ["latin"])
     ada.check(OLD, NEW)
     ada.transcribe(NEW, Transcript(Words("We Resole Boots"), "thai"), ["latin", "thai"])
     assert ada.hears() == NOTHING
@@ -176,7 +176,7 @@ def test_a_wording_waits_only_a_week_for_a_transcriber_that_has_stopped(product,
 def test_a_picture_that_is_read_again_is_no_news(ada):
     ada.read(OLD, "Tents")
     ada.check(OLD, NEW)
-    ada.transcribe(NEW, Transcript(unread="thai"), ["latin"])
+    ada.transcribe(NEW, Transcript(failure_reason="thai"), ["latin"])
     ada.reread(Transcript(Words("We Resole Boots"), "thai"), ["latin", "thai"])
 
     assert ada.hears() == NOTHING

@@ -129,16 +129,16 @@ def test_a_banner_gives_its_words_and_a_photo_none(reader):
     banner = Image.new("RGB", (300, 250), "#204060")
     pen = ImageDraw.Draw(banner)
     pen.ellipse((100, 120, 200, 220), "orange")
-    assert reader.transcribe(saved(banner)).found == ""
+    assert reader.transcribe(saved(banner)).text == ""
 
     pen.text((20, 30), "Winter Sale", "white", ImageFont.load_default(32))
 
-    assert reader.transcribe(saved(banner)).found == "Winter Sale"
+    assert reader.transcribe(saved(banner)).text == "Winter Sale"
 
 
 @pytest.mark.parametrize("size", [(1, 1), (800, 1), (1, 800)])
 def test_a_picture_of_any_shape_can_be_read(reader, size):
-    assert reader.transcribe(saved(Image.new("RGB", size, "white"))).found == ""
+    assert reader.transcribe(saved(Image.new("RGB", size, "white"))).text == ""
 
 
 def test_dots_that_stick_to_sitelinks_part_them_and_a_misread_arrow_is_none():

@@ -91,9 +91,9 @@ def test_each_writing_system_is_read_by_its_model(tesseract, language):
     read = tesseract.transcribe(picture_of(true))
 
     assert read.model in WRITING_SYSTEMS[SYSTEMS[language]]
-    assert likeness(read.found.headline, true.headline) > 0.95
-    assert likeness(read.found.description, true.description) > 0.9
-    assert read.found.display_url == f"www.{true.display_url}"
+    assert likeness(read.text.headline, true.headline) > 0.95
+    assert likeness(read.text.description, true.description) > 0.9
+    assert read.text.display_url == f"www.{true.display_url}"
 
 
 @pytest.mark.proof
@@ -107,12 +107,12 @@ def test_an_ad_that_is_read_from_the_right_has_its_business_and_links_in_order(t
 def test_a_picture_waits_for_its_model_which_is_used_as_soon_as_it_is_there(install):
     with PictureReader(TESSERACT) as latin:
         for language, name in SYSTEMS.items():
-            assert latin.transcribe(picture_of(ADS[language])) == Transcript(unread=name)
+            assert latin.transcribe(picture_of(ADS[language])) == Transcript(failure_reason=name)
 
         install("Greek")
 
         assert latin.read(picture_of(ADS["el"])).headline == ADS["el"].headline
-        assert latin.transcribe(picture_of(ADS["ru"])) == Transcript(unread="Cyrillic")
+        assert latin.transcribe(picture_of(ADS["ru"])) == Transcript(failure_reason="Cyrillic")
 
 
 @pytest.mark.proof
@@ -122,9 +122,9 @@ def test_rapidocr_reads_chinese_and_japanese_and_says_what_the_others_wait_for()
         for language, name in SYSTEMS.items():
             read = rapid.transcribe(picture_of(ADS[language]))
             if language in {"ja", "zh"}:
-                assert read.found.headline == ADS[language].headline
+                assert read.text.headline == ADS[language].headline
             else:
-                assert read == Transcript(unread=name)
+                assert read == Transcript(failure_reason=name)
 
 
 @pytest.mark.proof
@@ -155,7 +155,7 @@ def test_a_writing_system_without_a_model_gives_no_words(reader):
     pen.text((16, 70), "அழகான காகித விளக்குகள்", BLUE, ImageFont.truetype(tamil, 20))
     pen.text((16, 102), "உங்கள் வீட்டிற்கு இதமான ஒளி", GREY, ImageFont.truetype(tamil, 14))
 
-    assert reader.transcribe(saved(ad)) == Transcript(unread="unsupported")
+    assert reader.transcribe(saved(ad)) == Transcript(failure_reason="unsupported")
 
 
 @pytest.mark.proof
@@ -164,9 +164,9 @@ def test_a_banner_in_another_writing_system_gives_its_words_or_none(install):
     ImageDraw.Draw(banner).text((20, 40), "Скидки на светильники", "white", font(26))
 
     with PictureReader(TESSERACT) as latin:
-        assert latin.transcribe(saved(banner)).unread == "Cyrillic"
+        assert latin.transcribe(saved(banner)).failure_reason == "Cyrillic"
         install("Cyrillic")
-        assert latin.transcribe(saved(banner)).found == "Скидки на светильники"
+        assert latin.transcribe(saved(banner)).text == "Скидки на светильники"
 
 
 @pytest.mark.parametrize("file", ["Dockerfile", "deploy/install", ".ci/run"])

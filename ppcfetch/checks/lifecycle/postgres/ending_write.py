@@ -19,7 +19,7 @@ from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.checks.lifecycle.ending import EndedCheck, Ending, EventScope
 from ppcfetch.checks.lifecycle.postgres.early_counts import store_early_count
 from ppcfetch.checks.lifecycle.postgres.missing_ads import running_from
-from ppcfetch.events.checks import CompleteCheck, write_events
+from ppcfetch.events.checks import AcceptedCheck, write_events
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 
 # Writes each ending to its check. Returns one row per check, with all that its domain needs.
@@ -200,7 +200,7 @@ def _write_events(raw: RawConnection, check: EndedCheck, ending: Ending, times: 
     """Write the events that the ending allows. `times` is the check's row of `_END_CHECKS`."""
     is_partial = ending.events is EventScope.ARRIVALS
     had_recent_gap = check.gaps.gap_after is not None
-    summary = CompleteCheck(
+    summary = AcceptedCheck(
         domain=check.domain,
         check_id=check.id,
         finished_at=times.finished_at,
