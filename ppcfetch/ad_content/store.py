@@ -160,7 +160,6 @@ def store_preview_results(
 def _lock_rows(
     connection: Connection, domain: str, creative_ids: list[str]
 ) -> dict[AdKey, dict[str, Any]]:
-    """Lock and return the existing rows of these ads."""
     lock_content = t"""
         SELECT advertiser_id, creative_id, tries, read_from, asked_at,
             {_column_list(_CONTENT_COLUMNS)}, {CAPTURED_AT} AS captured_at

@@ -98,7 +98,6 @@ def _update_alert(
 
 
 def _dequeue_ads(connection: Connection, batch_size: int) -> Sequence[Row[Any]]:
-    """Remove a batch of ads from the queue, and return their texts."""
     statement = t"""
         WITH dequeued AS (
             DELETE FROM brand_queue WHERE id = ANY(ARRAY(

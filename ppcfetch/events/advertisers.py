@@ -127,7 +127,6 @@ def _set_state(check: CheckContext, changes: list[StateChange], state: str) -> N
 
 
 def _is_arrival(check: CheckContext, change: StateChange) -> bool:
-    """Return whether an advertiser gets an event for having become active."""
     if not change.has_arrived:
         return False
     if change.away_since is not None:
@@ -154,7 +153,6 @@ def _arrived_on(check: CheckContext, change: StateChange) -> date:
 
 
 def _insert_arrivals(check: CheckContext, arrivals: list[StateChange]) -> None:
-    """Insert one event for each new or returning advertiser."""
     advertiser_ids = [change.advertiser_id for change in arrivals]
     days = [_arrived_on(check, change) for change in arrivals]
     away_days = [_day_or_none(change.away_since) for change in arrivals]

@@ -123,7 +123,6 @@ def _write_complete_check(context: CheckContext, check: AcceptedCheck, history: 
 
 
 def _read_history(raw: RawConnection, check: AcceptedCheck) -> _History:
-    # `fetches` has one row for each check.
     select_history = t"""
         SELECT previous.checked_at AS previous_checked_at,
             (

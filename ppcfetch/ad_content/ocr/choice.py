@@ -137,7 +137,6 @@ class _Candidates:
     tried_count: int = 0
 
     def take_next(self) -> str | None:
-        """Return the next system to try, or None if all have been tried."""
         if self.tried_count == len(self.ranked):
             return None
         system = self.ranked[self.tried_count]
