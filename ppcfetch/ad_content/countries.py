@@ -76,7 +76,6 @@ class _Checkpoint(TypedDict):
     reached: dict[str, float | None]
     """The final `passed` of each finished search, by placement."""
     search: NotRequired[_Search | None]
-    """The search in progress."""
 
 
 def read_countries(

@@ -321,7 +321,6 @@ class _PreviewRun:
         return waiting_priority - 1
 
     def _should_stop(self) -> bool:
-        """Return whether to end this run, although previews remain."""
         if self._competing.opened_ads > self._known_opened_ads:
             return True  # The next job begins with the ads that were opened meanwhile.
         if self._competing.thread_is_needed:

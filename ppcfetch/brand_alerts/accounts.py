@@ -34,7 +34,6 @@ class BrandAccount:
     effective_verdict: Verdict | None = None
     """The effective verdict for the user, which may also be an operator's or inferred."""
     verdict_if_allowed: Verdict = Verdict.PARTNER
-    """The verdict to store if the user ticks this account."""
 
     @property
     def is_allowed(self) -> bool:

@@ -91,10 +91,8 @@ def _update_alert(
 
     _correct_hits(connection, alert.id, reread_ads, hits)
     # A queued ad may be news unless it is quiet.
-    news_hits = [hit for hit in hits if hit.may_be_news]
-    quiet_hits = [hit for hit in hits if not hit.may_be_news]
-    _record_hits(connection, alert, news_hits)
-    _record_hits(connection, alert, quiet_hits, is_quiet=True)
+    _record_hits(connection, alert, [hit for hit in hits if hit.may_be_news])
+    _record_hits(connection, alert, [hit for hit in hits if not hit.may_be_news], is_quiet=True)
 
 
 def _dequeue_ads(connection: Connection, batch_size: int) -> Sequence[Row[Any]]:

@@ -257,7 +257,6 @@ def _with_details_sql(findings: Template) -> Template:
 def _complete_findings(
     connection: Connection, alert_id: int, rows: Sequence[Row[Any]]
 ) -> Sequence[Finding]:
-    """Turn rows into findings, adding each advertiser's account and unambiguous name."""
     findings = [_finding_from_row(row) for row in rows]
     alert_query = t"SELECT domain, user_id FROM brand_alerts WHERE id = {alert_id}"
     alert = run_sql(connection, alert_query, plan_once=True).first()

@@ -235,7 +235,6 @@ def _count_and_store(
 def _first_complete_day(
     last_check: _LastCheck, completeness: Completeness, last_examined_on: date | None
 ) -> date:
-    """Return the first day whose count lacks no ads."""
     finished_on = archive_day(last_check.finished_at)
     was_delayed = finished_on > archive_day(last_check.checked_at)
     if last_examined_on is None and was_delayed:

@@ -41,15 +41,13 @@ def _backfill_batch(connection: Connection, queued: QueuedDays) -> date:
     select_first_day = t"""
         SELECT max(day)
         FROM (
-            SELECT day, sum(ads) OVER (ORDER BY day DESC) AS ads_since_day
-            FROM (
-                SELECT day, sum(started) AS ads
-                FROM ad_days
-                WHERE domain = {domain}
-                    AND advertiser_id = ''
-                    AND day BETWEEN {queued.first_day} AND {queued.last_day}
-                GROUP BY day
-            ) AS daily_starts
+            -- The inner sum is the ads of one day, and the outer sum adds all later days.
+            SELECT day, sum(sum(started)) OVER (ORDER BY day DESC) AS ads_since_day
+            FROM ad_days
+            WHERE domain = {domain}
+                AND advertiser_id = ''
+                AND day BETWEEN {queued.first_day} AND {queued.last_day}
+            GROUP BY day
         ) AS days
         WHERE ads_since_day >= {_AD_BATCH_SIZE}
     """

@@ -9,13 +9,13 @@ The `day` of a `DatedVolumeChange` is an index into the daily counts, from 0 (a 
 `TODAY_INDEX` (the day of the check). `CountedCheck.index_of` converts a date to such an index.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import msgspec
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.change_ads import attribute_change
 from ppcfetch.ad_volume.counts import TODAY_INDEX, ActivityCounts
@@ -64,7 +64,16 @@ def write_volume_changes(
     connection: Connection, check: CountedCheck, counts: ActivityCounts
 ) -> None:
     """Add a domain's new volume changes, and correct stored ones without making them news again."""
-    rows = _select_stored_changes(connection, check.domain)
+    kinds = [kind.value for kind in VOLUME_CHANGE_KINDS]
+    select_changes = t"""
+        SELECT id, kind, day, act AS figures, fetch_id
+        FROM events
+        WHERE domain = {check.domain}
+            AND kind = ANY(CAST({kinds} AS text[]))
+            AND act IS NOT NULL
+            AND NOT is_withdrawn
+    """
+    rows = run_sql(connection, select_changes).all()
     stored = {}
     for row in rows:
         figures = msgspec.convert(row.figures, VolumeChange)
@@ -103,19 +112,6 @@ def write_volume_changes(
     new_changes = [dated for dated in revision.new if _is_clear_of_gap(check, dated)]
     known_stop = ongoing_stop(revision.valid.values())
     _insert_changes(connection, check, new_changes, known_stop=known_stop)
-
-
-def _select_stored_changes(connection: Connection, domain: str) -> Sequence[Row[Any]]:
-    kinds = [kind.value for kind in VOLUME_CHANGE_KINDS]
-    select_changes = t"""
-        SELECT id, kind, day, act AS figures, fetch_id
-        FROM events
-        WHERE domain = {domain}
-            AND kind = ANY(CAST({kinds} AS text[]))
-            AND act IS NOT NULL
-            AND NOT is_withdrawn
-    """
-    return run_sql(connection, select_changes).all()
 
 
 def _is_clear_of_gap(check: CountedCheck, dated: DatedVolumeChange) -> bool:
