@@ -44,11 +44,11 @@ def _may_edit_list_sql(user: int | Template) -> Template:
 
 
 def user_alerts_sql(user: int | Template) -> Template:
-    """Return `kept_alerts_sql` for a user who may browse, and an empty query for a guest."""
-    return t"SELECT id FROM ({kept_alerts_sql(user)}) kept WHERE {may_browse_sql(user)}"
+    """Return `alerts_including_paused_sql`, but no rows for a guest, whose alerts are paused."""
+    return t"SELECT id FROM ({alerts_including_paused_sql(user)}) kept WHERE {may_browse_sql(user)}"
 
 
-def kept_alerts_sql(user: int | Template) -> Template:
+def alerts_including_paused_sql(user: int | Template) -> Template:
     """Return a query of the IDs of a user's brand alerts and the alerts of lists they may edit.
 
     Each brand gets one alert: the user's own if there is one, otherwise the oldest.
@@ -262,7 +262,7 @@ def rival_domains_sql(user: int | Template) -> Template:
     return t"SELECT domain FROM ({_follows_sql(user)}) follows WHERE is_rival"
 
 
-def listed_domains_sql(user: int | Template) -> Template:
+def visible_list_entries_sql(user: int | Template) -> Template:
     """Return a query of the domains in each list that a user sees. Its rows can be locked."""
     return t"""
         SELECT list_id, domain, is_rival
@@ -309,7 +309,7 @@ def is_in_a_list_sql(domain: Template) -> Template:
     )"""
 
 
-def is_tracked_sql(domain: Template) -> Template:
+def is_in_list_watch_or_alert_sql(domain: Template) -> Template:
     """Return the condition that a domain is in any list, watch or alert.
 
     Unlike `is_wanted_sql`, this also counts unchecked lists, paused watches and disabled users.

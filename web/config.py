@@ -16,13 +16,9 @@ from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.checks.lifecycle.request import CheckLimits
 from ppcfetch.settings import Settings
 from ppcfetch.settings.access import default_access
-from ppcfetch.wiring.addresses import (
-    EXAMPLE_DOMAINS,
-    PUBLIC_ARCHIVE,
-    find_source,
-    is_loopback,
-    secret_key,
-)
+from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE, find_source, is_loopback
+from ppcfetch.wiring.demo_shops import EXAMPLE_DOMAINS
+from ppcfetch.wiring.site_security import secret_key
 
 LOOPBACK_NAMES = ("localhost", "127.0.0.1", "[::1]")
 

@@ -33,10 +33,10 @@ _COMMANDS_BY_HEADING = {
         "evidence": ("evidence:evidence", "Write an advertiser's ads and pictures to a ZIP."),
     },
     "Find problems": {
-        "doctor": ("status:doctor", "Say what is wrong and how to fix it."),
+        "doctor": ("doctor:doctor", "Say what is wrong and how to fix it."),
         "status": ("status:status", "Show alarms, pools, workers and routes to the archive."),
         "explain": ("explain:explain", "Say where a job is and what happens next."),
-        "check-settings": ("status:_check_settings", "Validate a server's settings file."),
+        "check-settings": ("check_settings:check_settings", "Validate a server's settings file."),
         "mail": ("mail:mail", "Test the mail settings."),
         "archive": ("archive:archive", "Test the source of ads, or run the archive emulator."),
         "incident": ("incident:incident", "Replay an outage with a usual queue and with ours."),

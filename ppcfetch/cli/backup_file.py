@@ -65,7 +65,7 @@ def write_backup(url: str, path: Path, *, min_free_bytes: int = 0) -> tuple[Back
             target,
             prefix=UNFINISHED_PREFIX,
             # This runs at the end of the block, when `summary` has been assigned.
-            before_replacing=lambda: older.keep_unless_of(summary.epoch),
+            before_replacing=lambda: older.keep_unless_same_database(summary.epoch),
         ) as out:
             sparing = _SparingWriter(out, target.parent, min_free_bytes)
             summary, size = _write_to(url, cast("IO[bytes]", sparing))
@@ -143,13 +143,13 @@ class OlderBackup:
         self._epoch: str | None = None
         self._modified_ns: int | None = None
         self.kept_as: Path | None = None
-        """The file's new name, if `keep_unless_of` has renamed it."""
+        """The file's new name, if `keep_unless_same_database` has renamed it."""
         if holds_data(path):
             self._modified_ns = path.stat().st_mtime_ns
             with path.open("rb") as file:
                 self._epoch = _read_epoch(file)
 
-    def keep_unless_of(self, epoch: str | None) -> None:
+    def keep_unless_same_database(self, epoch: str | None) -> None:
         """Rename the file, unless it is an intact backup of the database with this epoch.
 
         For example, `day-3` becomes `day-3.kept-1`, or `day-3.kept-2` if that name is taken.

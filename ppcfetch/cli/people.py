@@ -36,8 +36,8 @@ from ppcfetch.infrastructure.database.restored import CLOSED_PROBLEM, is_closed_
 from ppcfetch.lists.losses import describe_suspended
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.settings import Settings, load_settings
-from ppcfetch.wiring.addresses import is_local_link
 from ppcfetch.wiring.commands import CommandServices, open_commands
+from ppcfetch.wiring.site_security import is_local_link
 
 CHANGE_CONFIRMATIONS = {
     AuditAction.MAKE_OPERATOR: ("is an operator", {"operator": True}),

@@ -38,17 +38,16 @@ from ppcfetch.errors import ConfigurationError, PpcFetchError
 from ppcfetch.infrastructure import logs
 from ppcfetch.infrastructure.database.busy import retry_while_busy
 from ppcfetch.infrastructure.local_servers import folder as files
-from ppcfetch.settings import Settings, load_settings, why_country_is_unread
-from ppcfetch.wiring.addresses import (
+from ppcfetch.settings import Settings, describe_mistyped_country, load_settings
+from ppcfetch.wiring.addresses import find_addresses, find_source
+from ppcfetch.wiring.commands import CommandServices, open_commands
+from ppcfetch.wiring.demo_shops import (
     DEMO_CLIENT,
     DEMO_EMAIL,
     DEMO_LIST,
     DEMO_RIVALS,
     EXAMPLE_DOMAINS,
-    find_addresses,
-    find_source,
 )
-from ppcfetch.wiring.commands import CommandServices, open_commands
 from ppcfetch.wiring.local_stack import READY_SECONDS
 from ppcfetch.wiring.origin import refuse_mistyped_country, register_source
 
@@ -60,7 +59,9 @@ def _prepare(settings: Settings) -> None:
     """Record the source and set up the demo. Print any warning about the source as JSON."""
     with open_commands(settings) as services:
         engine = services.writing
-        country_mistake = why_country_is_unread()  # Empty, unless that setting's line is mistyped.
+        country_mistake = (
+            describe_mistyped_country()
+        )  # Empty, unless that setting's line is mistyped.
         refuse_mistyped_country(engine, country_mistake)
         origin = register_source(engine, find_source(settings))
         if origin.kind is AdKind.REAL:

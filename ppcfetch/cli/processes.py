@@ -31,7 +31,8 @@ from ppcfetch.cli.terminal import json_option, log_unknown_settings, print_rows
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure import logs
 from ppcfetch.settings import load_settings
-from ppcfetch.wiring.addresses import any_host_warning, find_addresses, may_transcribe, secret_key
+from ppcfetch.wiring.addresses import find_addresses
+from ppcfetch.wiring.site_security import any_host_warning, secret_key
 from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
 if TYPE_CHECKING:
@@ -112,7 +113,7 @@ def transcribe(
     For each picture, a suitable model is chosen from the installed Tesseract and RapidOCR models.
     Some characters will be misread; use --sample to judge the accuracy.
     """
-    if idle_if_off and not may_transcribe(load_settings()):
+    if idle_if_off and not load_settings().may_transcribe:
         _idle_until_sigterm()
     if install_ocr is None:
         install_advice = ocr_install_advice()
@@ -126,7 +127,7 @@ def transcribe(
 
     settings = load_settings()
     if sample is None:  # A sample runs even if transcribing is off, and at the normal priority.
-        if not may_transcribe(settings):
+        if not settings.may_transcribe:
             raise ConfigurationError(_DISABLED_MESSAGE)
         logs.configure()
         os.nice(NICENESS)

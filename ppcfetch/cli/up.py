@@ -21,7 +21,7 @@ from ppcfetch.cli.processes import install_ocr_option
 from ppcfetch.infrastructure.local_servers.backup_folder import backup_folder
 from ppcfetch.infrastructure.local_servers.supervisor import Supervisor
 from ppcfetch.settings import Settings, load_settings
-from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_RIVALS
+from ppcfetch.wiring.demo_shops import DEMO_EMAIL, DEMO_RIVALS
 from ppcfetch.wiring.local_stack import LocalStack
 from workers.signals import on_signals
 

@@ -19,8 +19,8 @@ from sqlalchemy import Connection
 from ppcfetch.followed import (
     followed_domains_sql,
     list_entry_sql,
-    listed_domains_sql,
     user_alerts_sql,
+    visible_list_entries_sql,
 )
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.notifications.due_rule import QUIET_AFTER, Candidate, SubscriptionFacts
@@ -47,7 +47,8 @@ def read_candidates(connection: Connection) -> Sequence[Candidate]:
                     AND (kind <> 'cost' OR watch_notices.since > subscriptions.created_at)
                     AND (watch_notices.ended_at < subscriptions.created_at) IS NOT true
                     AND (subscriptions.list_id IS NULL OR watch_notices.domain IN (
-                        SELECT domain FROM ({listed_domains_sql(t"subscriptions.user_id")}) listed
+                        SELECT domain
+                        FROM ({visible_list_entries_sql(t"subscriptions.user_id")}) listed
                         WHERE listed.list_id = subscriptions.list_id
                     ))
             ) AS has_watch_notices

@@ -1,7 +1,7 @@
 """Turn facts about the installation into the diagnoses that `ppcfetch doctor` prints.
 
 A diagnosis has a severity (good, warning or bad), a topic, a summary and advice, as in `warn("pool
-bulk", "no worker is alive", "start one")`. `cli.status` gathers the facts, so nothing here contacts
+bulk", "no worker is alive", "start one")`. `cli.doctor` gathers the facts, so nothing here contacts
 a server.
 
 A pool is a job queue with its workers. One worker at a time has the *turn* to run the *sweep*, a

@@ -21,7 +21,7 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.evidence.kept import KEPT_PICTURES
-from ppcfetch.followed import is_tracked_sql, is_wanted_sql
+from ppcfetch.followed import is_in_list_watch_or_alert_sql, is_wanted_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.name_search.forgetting import prune_suggestions
@@ -208,7 +208,7 @@ def _select_old_checks(
     """Return the next checks that are older than `age`, and whether each may be deleted."""
     after_time, after_id = cursor
     cutoff = t"statement_timestamp() - CAST({age} AS interval)"
-    is_tracked = is_tracked_sql(t"fetches.domain")
+    is_tracked = is_in_list_watch_or_alert_sql(t"fetches.domain")
 
     # The next check is compared with the checks that broke off since the last complete one.
     is_needed_for_comparison = t"""
@@ -350,7 +350,7 @@ def _evict_pictures_sql(max_bytes: int, count: int) -> Template:
         FROM ad_content
         JOIN (
             SELECT domain, {is_wanted_sql(t"domains.domain")} AS is_wanted FROM domains
-            WHERE {is_tracked_sql(t"domains.domain")}
+            WHERE {is_in_list_watch_or_alert_sql(t"domains.domain")}
             OFFSET 0  -- Test each domain once, rather than once for each ad.
         ) tracked_domains USING (domain)
         WHERE picture IS NOT NULL

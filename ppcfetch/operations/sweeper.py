@@ -46,13 +46,13 @@ class SweeperTurn:
 class FailedMaintenanceTask:
     """A maintenance task that failed in the last sweep."""
 
-    chore: str
+    name: str
     error: str
     since: datetime
 
     def __str__(self) -> str:
         since = f"{self.since:%Y-%m-%d %H:%M:%S} UTC"
-        label = MAINTENANCE_TASK_LABELS.get(self.chore, self.chore)
+        label = MAINTENANCE_TASK_LABELS.get(self.name, self.name)
         return f"{label} has failed since {since}: {self.error}"
 
 

@@ -27,7 +27,7 @@ from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.queue.liveness import find_dead
 from ppcfetch.queue.postgres.presence import process_lock_key, read_sessions
 
-SILENT_AFTER_LEASES = 0.4
+MAX_SILENT_LEASE_FRACTION = 0.4
 """A heartbeat counts as missed after this fraction of a lease. Heartbeats, and an idle worker's
 polls, are at most a third of a lease apart."""
 
@@ -54,7 +54,7 @@ def read_liveness(engine: Engine, inspector: RedisInspector) -> Liveness:
     for row in sessionless:
         if row.lease and row.consumer in name_ttls:
             heartbeat_age = max(row.lease - name_ttls[row.consumer], timedelta(0))
-            has_missed_heartbeat = heartbeat_age > row.lease * SILENT_AFTER_LEASES
+            has_missed_heartbeat = heartbeat_age > row.lease * MAX_SILENT_LEASE_FRACTION
             # If the last heartbeat came after the worker's leases had expired, the worker was
             # still running then, and has given up its jobs.
             has_given_up = heartbeat_age < row.time_since_expiry

@@ -28,7 +28,7 @@ from ppcfetch.brand_alerts.findings import (
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.days import archive_day_sql, start_of
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.followed import kept_alerts_sql, user_alerts_sql
+from ppcfetch.followed import alerts_including_paused_sql, user_alerts_sql
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import Kind
@@ -251,5 +251,5 @@ def _alerts_sql(options: ReportOptions) -> Template:
     """
     is_sent_link = options.sent_at is not None
     if is_sent_link:
-        return kept_alerts_sql(options.user_id)
+        return alerts_including_paused_sql(options.user_id)
     return user_alerts_sql(options.user_id)

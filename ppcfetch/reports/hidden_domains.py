@@ -12,7 +12,7 @@ from functools import cached_property
 from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.followed import listed_domains_sql
+from ppcfetch.followed import visible_list_entries_sql
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.report import ReportOptions, read_report_domains
 from ppcfetch.reports.saved_ads import SavedAd
@@ -43,7 +43,7 @@ class HiddenDomains:
         # A new report hides every domain that was ever in the list, except those that it covers.
         query = t"""
             SELECT domain FROM (
-                SELECT list_id, domain FROM ({listed_domains_sql(options.user_id)}) listed
+                SELECT list_id, domain FROM ({visible_list_entries_sql(options.user_id)}) listed
                 UNION SELECT list_id, domain FROM removed_list_domains
             ) ever_listed
             WHERE list_id = {options.list_id} AND domain <> {options.client.name}

@@ -23,7 +23,7 @@ from sqlalchemy import Connection, Engine, Row
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.followed import listed_domains_sql, visible_lists_sql
+from ppcfetch.followed import visible_list_entries_sql, visible_lists_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -83,7 +83,7 @@ class ReportLinks:
             lock_hidden_names(connection)
             lock_user_limits(connection, options.user_id)
             lock_client = t"""
-                SELECT true FROM ({listed_domains_sql(options.user_id)}) listed
+                SELECT true FROM ({visible_list_entries_sql(options.user_id)}) listed
                 WHERE list_id = {options.list_id} AND domain = {options.client.name}
                 FOR SHARE
             """

@@ -16,7 +16,7 @@ from string.templatelib import Template
 from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.followed import editable_lists_sql, list_entry_sql, listed_domains_sql
+from ppcfetch.followed import editable_lists_sql, list_entry_sql, visible_list_entries_sql
 from ppcfetch.infrastructure.database.sql import run_sql
 
 
@@ -39,7 +39,7 @@ def read_named_rivals(
         )
         SELECT ARRAY(
             SELECT domain
-            FROM ({listed_domains_sql(user_id)}) listed
+            FROM ({visible_list_entries_sql(user_id)}) listed
             CROSS JOIN LATERAL ({list_entry_sql(list_id, t"listed.domain")}) entry
             CROSS JOIN forms
             CROSS JOIN LATERAL (

@@ -21,7 +21,7 @@ from ppcfetch.catalogue.extent import Extent, read_extents
 from ppcfetch.days import start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.followed import followed_domains_sql, listed_domains_sql
+from ppcfetch.followed import followed_domains_sql, visible_list_entries_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.chapter import Chapter, read_chapter
@@ -268,7 +268,7 @@ def require_rivals(connection: Connection, options: ReportOptions) -> None:
         raise NotAllowedNow(_("Choose at most {} rivals.").format(MAX_COMPARED - 1))
     query = t"""
         SELECT unnest(CAST({options.rival_names} AS text[]))
-        EXCEPT SELECT domain FROM ({listed_domains_sql(options.user_id)}) listed
+        EXCEPT SELECT domain FROM ({visible_list_entries_sql(options.user_id)}) listed
         WHERE list_id = {options.list_id}
     """
     if missing := run_sql(connection, query).scalar():

@@ -15,7 +15,7 @@ from sqlalchemy import Connection, Engine, Row
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.followed import editable_lists_sql, listed_domains_sql
+from ppcfetch.followed import editable_lists_sql, visible_list_entries_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -74,7 +74,7 @@ class SavedAds:
             SELECT edited.id, name, note FROM ({editable_lists_sql(user_id)}) edited
             LEFT JOIN saved_ads ON list_id = edited.id AND {_match_ad_sql(ad)}
             ORDER BY EXISTS (
-                SELECT FROM ({listed_domains_sql(user_id)}) listed
+                SELECT FROM ({visible_list_entries_sql(user_id)}) listed
                 WHERE listed.list_id = edited.id
                     AND listed.domain = ANY(CAST({_domains_of(ad)} AS text[]))
             ) DESC, name, edited.id
@@ -105,7 +105,7 @@ class SavedAds:
                 SELECT {list_id}, seen.domain, {advertiser_id}, {creative_id}, {note}, {user_id}
                 FROM unnest(CAST({_domains_of(ad)} AS text[])) WITH ORDINALITY
                     AS seen (domain, place)
-                LEFT JOIN ({listed_domains_sql(user_id)}) listed
+                LEFT JOIN ({visible_list_entries_sql(user_id)}) listed
                     ON listed.list_id = {list_id} AND listed.domain = seen.domain
                 ORDER BY listed.domain IS NULL, place LIMIT 1
             """

@@ -25,7 +25,7 @@ from sqlalchemy import Connection
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.followed import editable_lists_sql, listed_domains_sql
+from ppcfetch.followed import editable_lists_sql, visible_list_entries_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.drafts import (
@@ -230,7 +230,7 @@ def _lock_choices(connection: Connection, key: FormKey, rendered: Fields) -> lis
             {rendered.get("title", "")},
             {rendered.get("sender", "")},
             {rendered.get("client_name", "")}
-        FROM ({listed_domains_sql(key.user_id)}) listed
+        FROM ({visible_list_entries_sql(key.user_id)}) listed
         WHERE list_id = {key.list_id} AND domain = {key.client.name}
         FOR KEY SHARE
         -- This update changes nothing, but locks the row.
@@ -319,7 +319,7 @@ def _write_presets(connection: Connection, key: FormKey, old: Edits, new: Edits)
         upsert_preset = t"""
             INSERT INTO report_presets AS preset (list_id, domain, name, pins)
             SELECT list_id, domain, coalesce({new_name}, ''), CAST({added_pins} AS text[])
-            FROM ({listed_domains_sql(key.user_id)}) listed
+            FROM ({visible_list_entries_sql(key.user_id)}) listed
             WHERE list_id = {key.list_id} AND domain = {domain}
                 AND list_id IN (SELECT id FROM ({editable_lists_sql(key.user_id)}) edited)
             FOR KEY SHARE

@@ -75,6 +75,11 @@ def server_file() -> Path | None:
     return Path(name) if name else None
 
 
+def is_under_systemd() -> bool:
+    """Return whether a systemd unit has started this process."""
+    return "INVOCATION_ID" in os.environ
+
+
 def check_settings_file(file: Path) -> list[str]:
     """Return warnings about a server's file, and about the `server_file` that overrides it.
 
@@ -82,8 +87,7 @@ def check_settings_file(file: Path) -> list[str]:
     """
     lines = read_lines(file, is_server_file=True)
     env_names = _names_in_environment()
-    is_systemd_unit = "INVOCATION_ID" in os.environ
-    if is_systemd_unit and any(line.name in env_names for line in lines):
+    if is_under_systemd() and any(line.name in env_names for line in lines):
         # The unit's program will get only the environment, so the other lines have no effect.
         for index, line in enumerate(lines):
             if line.name not in env_names:
@@ -222,7 +226,7 @@ def setting_warnings() -> list[str]:
     return [*unknown_settings(), *messages, *_override_warnings()]
 
 
-def why_country_is_unread(file: Path | None = None) -> str:
+def describe_mistyped_country(file: Path | None = None) -> str:
     """Return the warning about a line that fails to set `only_country`, or an empty string.
 
     `file` is a server's settings file, to read in addition to this process's own file.

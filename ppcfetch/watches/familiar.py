@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.followed import listed_domains_sql
+from ppcfetch.followed import visible_list_entries_sql
 from ppcfetch.infrastructure.database.sql import run_sql
 
 
@@ -18,7 +18,7 @@ def read_familiar_domains(
         SELECT DISTINCT domain FROM (
             SELECT domain FROM watches WHERE user_id = {user_id}
             UNION ALL
-            SELECT domain FROM ({listed_domains_sql(user_id)}) listed
+            SELECT domain FROM ({visible_list_entries_sql(user_id)}) listed
             UNION ALL
             SELECT domain FROM fetches WHERE asked_by = {user_id}
         ) familiar

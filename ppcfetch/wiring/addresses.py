@@ -1,17 +1,15 @@
-"""Find the URLs of PostgreSQL, Redis and the ad archive, and the secret keys, for any process.
+"""Find the URLs of PostgreSQL, Redis and the ad archive, for any process.
 
 A user runs `ppcfetch up`, the all-in-one launcher, and then `ppcfetch status` in a second terminal.
 The second command has no URLs in its settings, so it uses the URLs that the launcher has written to
 the data folder. Explicit settings always win.
 
 A *source* is a way to read Google's ad archive: directly, through a paid provider, or from the
-demo's emulator. An emulator's ads are *invented*. The demo's invented shops are named here too.
+demo's emulator. An emulator's ads are *invented*.
 """
 
-import secrets
 from dataclasses import replace
 from ipaddress import ip_address
-from pathlib import Path
 from urllib.parse import urlsplit
 
 from pydantic import SecretStr
@@ -19,29 +17,11 @@ from pydantic import SecretStr
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SOURCES
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.errors import ConfigurationError
-from ppcfetch.infrastructure.local_servers import folder as files
 from ppcfetch.infrastructure.local_servers import running
 from ppcfetch.infrastructure.local_servers.running import Addresses
 from ppcfetch.settings import Settings
 
 PUBLIC_ARCHIVE = GOOGLE.address
-DEMO_RIVALS = ("cobblecrow.example", "fernhide.example", "stout-welt.example")
-"""Competing shops in the emulator. Whatever the date, one of them has recently changed a price."""
-DEMO_CLIENT = "tarnside.example"
-"""The shop that the demo's user works for, which competes with `DEMO_RIVALS`."""
-DEMO_EMAIL = "demo@ppcfetch.example"
-DEMO_LIST = "Tarnside Boots"
-EXAMPLE_DOMAINS = (
-    DEMO_RIVALS[0],
-    DEMO_CLIENT,
-    DEMO_RIVALS[2],
-    "xn--bcherstube-9db.example",
-    "quiet-orchard.example",
-)
-"""Example domains that the demo checks on its first start. One of them has no ads.
-
-They have few ads, because checking a large domain would delay the demo's first news."""
-SECRET_FILE = "secret-key"  # noqa: S105 - the name of the file
 
 
 def find_addresses(settings: Settings) -> Addresses:
@@ -62,10 +42,13 @@ def find_addresses(settings: Settings) -> Addresses:
         database=_reveal(settings.database_url) or launcher.database,
         redis=_reveal(settings.redis_url) or launcher.redis,
     )
-    if settings.source_address is not None:
-        addresses = replace(addresses, emulated=False)
     if settings.source_address:
-        addresses = replace(addresses, archive=settings.source_address, source=settings.source)
+        addresses = replace(
+            addresses, archive=settings.source_address, source=settings.source, emulated=False
+        )
+    elif settings.source_address == "":
+        # Even an empty URL is an explicit setting, so the launcher's emulator does not count.
+        addresses = replace(addresses, emulated=False)
 
     required = {"PPCFETCH_DATABASE_URL": addresses.database, "PPCFETCH_REDIS_URL": addresses.redis}
     missing = [name for name, value in required.items() if not value]
@@ -81,18 +64,22 @@ def find_addresses(settings: Settings) -> Addresses:
 def find_source(settings: Settings) -> Source:
     """Return the configured source, falling back to that of a running `ppcfetch up`.
 
+    The source's ads are invented in three cases:
+
+    - The source is the emulator.
+    - The settings name a real source, but declare that an emulator plays its part.
+    - Only a URL is configured, and `_is_emulator_host` takes it for an emulator's.
+
     Raises: ConfigurationError, as `find_addresses`.
     """
     name, address = _source_name_and_address(settings)
     host = urlsplit(address).hostname
-    # If only a URL is configured, its host decides between Google and an emulator.
-    if name is None:
+    if name is None:  # Only a URL is configured.
         if not _is_emulator_host(host, settings):
             return replace(GOOGLE, address=address, only_country=settings.only_country)
         name = EMULATOR.name
 
     source = SOURCES[name]
-    # The settings may name a real source, and declare that an emulator plays its part.
     is_declared_emulated = bool(settings.source and settings.declares_emulated_ads)
     has_invented_ads = source.is_invented or is_declared_emulated
     # An emulator or local server also serves the ads' previews; otherwise Google's hosts do.
@@ -142,50 +129,12 @@ def source_key(settings: Settings, source: Source) -> str:
     return settings.source_key.get_secret_value()
 
 
-def any_host_warning(settings: Settings) -> tuple[str, str] | None:
-    """Return `(risk, advice)` if the site is exposed and accepts any `Host` header; else None."""
-    if settings.trusted_hosts or is_loopback(settings.host):
-        return None
-    return (
-        "the site answers to any host name, so another site's page may reach it through a browser",
-        "set PPCFETCH_TRUSTED_HOSTS to the names that people open, such as localhost,127.0.0.1",
-    )
-
-
 def is_loopback(host: str) -> bool:
     """Return whether the host is `localhost` or a loopback IP address."""
     try:
         return host == "localhost" or ip_address(host).is_loopback
     except ValueError:
         return False
-
-
-def is_local_link(url: str) -> bool:
-    """Return whether a URL leads to whichever computer opens it, and so cannot be shared."""
-    host = (urlsplit(url).hostname or "").removesuffix(".")
-    is_unspecified = host in {"0.0.0.0", "::"}  # noqa: S104 - compared, not bound
-    return is_loopback(host) or is_unspecified or host.endswith(".localhost")
-
-
-def may_transcribe(settings: Settings) -> bool:
-    """Return whether text recognised in pictures of ads (OCR) may be stored."""
-    return settings.transcribe is not False
-
-
-def ensure_secret_key(data_dir: Path) -> None:
-    """Create the key that signs forms, once per data folder; only this user can read it."""
-    if files.read(data_dir / SECRET_FILE) is None:
-        files.write(data_dir / SECRET_FILE, secrets.token_urlsafe(48))
-
-
-def secret_key(settings: Settings) -> str:
-    """Return the key that signs forms. Raises: ConfigurationError if there is none."""
-    if settings.secret_key is not None:
-        return settings.secret_key.get_secret_value()
-    stored = files.read(settings.data_dir / SECRET_FILE)
-    if stored is None:
-        raise ConfigurationError("PPCFETCH_SECRET_KEY is not set: set 32 or more random characters")
-    return stored
 
 
 def _reveal(secret: SecretStr | None) -> str | None:

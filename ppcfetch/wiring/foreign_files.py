@@ -11,7 +11,7 @@ from pathlib import Path
 
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.local_servers import folder as files
-from ppcfetch.wiring.addresses import SECRET_FILE
+from ppcfetch.wiring.site_security import SECRET_FILE
 
 _DATA_FOLDER_NAMES = ("lock", "logs", "running.json")
 _SERVER_NAMES = ("lock", "data", "password", "program", "server.log", "socket")

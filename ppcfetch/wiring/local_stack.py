@@ -39,14 +39,9 @@ from ppcfetch.infrastructure.local_servers.wheels import require_local
 from ppcfetch.infrastructure.memory import fill_heap_gaps, release_memory
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.addresses import (
-    SECRET_FILE,
-    ensure_secret_key,
-    find_source,
-    may_transcribe,
-    source_key,
-)
+from ppcfetch.wiring.addresses import find_source, source_key
 from ppcfetch.wiring.foreign_files import hide_from_git, refuse_foreign_files
+from ppcfetch.wiring.site_security import SECRET_FILE, ensure_secret_key
 from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
 READY_SECONDS = 300.0
@@ -203,7 +198,7 @@ class LocalStack:
         _require_embedded_servers(settings)
         if settings.is_billed:
             source_key(settings, find_source(settings))
-        if settings.rapidocr_models_dir and may_transcribe(settings):
+        if settings.rapidocr_models_dir and settings.may_transcribe:
             rapid_model_files(settings.rapidocr_models_dir)
         refuse_foreign_files(
             self._folder,
@@ -228,7 +223,7 @@ class LocalStack:
         self._supervisor.start(self._program("archive", "ppcfetch", *arguments))
 
     def _start_transcriber(self) -> None:
-        if not may_transcribe(self._settings):
+        if not self._settings.may_transcribe:
             return
         why_ocr_is_missing = ocr_install_advice()
         if self._ocr_lock is not None:

@@ -124,7 +124,7 @@ def publish_limits(
             return
         forget_search_blocks(connection)
     # Reset the buckets in Redis only after the change has been committed.
-    _buckets(settings, redis, clock, kind=RequestKind.SEARCHES, consumer=consumer).forget()
+    _buckets(settings, redis, clock, kind=RequestKind.SEARCHES, consumer=consumer).reset_all()
 
 
 def open_limiters(

@@ -42,7 +42,7 @@ from ppcfetch.queue.redis.signs_of_life import RedisSignsOfLife
 from ppcfetch.queue.redis.stream import RedisAcknowledger, RedisDeliveries, RedisPublisher
 from ppcfetch.queue.sweep import SWEEP_LOCK_ROUNDS
 from ppcfetch.queue.worker_ports import Handler, WorkerPorts
-from ppcfetch.settings import Settings, why_country_is_unread
+from ppcfetch.settings import Settings, describe_mistyped_country
 from ppcfetch.wiring.addresses import find_addresses, find_source
 from ppcfetch.wiring.connections import open_engine, open_redis, pruner
 from ppcfetch.wiring.kinds import KINDS
@@ -92,7 +92,7 @@ def open_worker(
         engine = connect(f"ppcfetch {pool}", size=threads + EXTRA_CONNECTIONS)
         redis = open_redis(stack, addresses.redis, timeout=limits.renew)
         _require_healthy_servers(engine, redis)
-        refuse_mistyped_country(engine, why_country_is_unread())
+        refuse_mistyped_country(engine, describe_mistyped_country())
         # Clear an earlier database's marker from Redis now. Otherwise, until the first sweep, the
         # next worker would think that this one belongs to another installation.
         RedisStreamMaintenance(redis.general, keys).forget_other_epoch(read_epoch(engine))

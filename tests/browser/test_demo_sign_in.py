@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from ppcfetch.accounts.users import add_user
-from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_LIST
+from ppcfetch.wiring.demo_shops import DEMO_EMAIL, DEMO_LIST
 
 PASSWORD = "dEvj-KD8_g8HNBBy"
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from playwright.sync_api import Page, expect
 
-from ppcfetch.wiring.addresses import DEMO_EMAIL
+from ppcfetch.wiring.demo_shops import DEMO_EMAIL
 from tests.support.source import ROOT
 
 RIVALS = ("copper-kettle.example", "woolly-thistle.example")

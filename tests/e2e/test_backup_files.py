@@ -113,7 +113,7 @@ def test_a_backup_that_another_installation_has_written_meanwhile_is_kept(file):
     older = OlderBackup(file)
     file.write_bytes(theirs := gzip.compress(b'{"ppcfetch_backup": 1, "epoch": "theirs"}\n'))
 
-    older.keep_unless_of("ours")
+    older.keep_unless_same_database("ours")
 
     assert older.kept_as.read_bytes() == theirs
 

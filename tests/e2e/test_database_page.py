@@ -15,7 +15,7 @@ from psycopg.rows import TupleRow
 
 from ppcfetch.infrastructure.database.backup import back_up, restore
 from ppcfetch.infrastructure.database.migrate import upgrade
-from ppcfetch.wiring.addresses import DEMO_RIVALS
+from ppcfetch.wiring.demo_shops import DEMO_RIVALS
 from tests.e2e.deployment import Deployment
 from tests.support.partitioning import STEPS, take_step
 from tests.support.servers.embedded import libpq

@@ -8,8 +8,8 @@ import psycopg
 import pytest
 
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.wiring.addresses import ensure_secret_key
 from ppcfetch.wiring.local_stack import _SHARED_CODE, _keep_demo_shops, free_port
+from ppcfetch.wiring.site_security import ensure_secret_key
 from tests.e2e.test_up import PATIENCE, SETTINGS, up
 from tests.support.servers.chosen import (
     ChosenPostgres,

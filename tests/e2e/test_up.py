@@ -18,7 +18,7 @@ import pytest
 
 from ppcfetch.infrastructure.local_servers import running
 from ppcfetch.infrastructure.local_servers.choice import describe_server
-from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_LIST, DEMO_RIVALS
+from ppcfetch.wiring.demo_shops import DEMO_CLIENT, DEMO_LIST, DEMO_RIVALS
 from ppcfetch.wiring.local_stack import free_port
 from tests.contract.infrastructure.local_servers.servers_rig import processes_in
 from tests.e2e.loopback import ask

@@ -15,7 +15,7 @@ from ppcfetch.inbox.busiest import read_busiest_with_version
 from ppcfetch.reports.facts import read_facts, with_newest_ads
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.watches.domain_status import read_now
-from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
+from ppcfetch.wiring.demo_shops import DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
 from web.domain_page.cache import page_cache
 from web.http.visitor import current_user, may_browse, services, site
 from web.pages import blueprint

@@ -37,7 +37,7 @@ from ppcfetch.formatting import (
 )
 from ppcfetch.news.sentences.line import DOUBT_NOTE
 from ppcfetch.reports.user_text import direction_of
-from ppcfetch.wiring.addresses import is_local_link
+from ppcfetch.wiring.site_security import is_local_link
 from web.http.flash import pop_flash
 from web.http.forms import form_token
 from web.http.permissions import allows_anonymous

@@ -70,7 +70,7 @@ class Journal:
             self.bodies[name[:MAX_NAME_LENGTH]] = response.body
         else:
             name = f"{name.removesuffix('.json')}.json"
-            self.bodies[name] = self._redactor.body(request, response.body)
+            self.bodies[name] = self._redactor.redact_body(request, response.body)
 
     def recording(
         self, source: Source, domain: DomainName, error: BaseException | None
@@ -79,11 +79,11 @@ class Journal:
         is_cut_short = isinstance(error, _LimitReached | KeyboardInterrupt)
         failure = None
         if error and not is_cut_short:
-            failure = self._redactor.text(str(error))
+            failure = self._redactor.redact_text(str(error))
         return Recording(
             release=version("ppcfetch"),
             source=source.name,
-            domain=self._redactor.text(domain.name),
+            domain=self._redactor.redact_text(domain.name),
             recorded_at=datetime.now(UTC).replace(microsecond=0),
             failure=failure,
             is_cut_short=is_cut_short,
@@ -110,19 +110,22 @@ def _redact_exchange(entry: _RawExchange, redactor: Redactor) -> Exchange:
     parameters = parse_qsl(url.query) + parse_qsl((request.form or b"").decode())
     recorded_request = RecordedRequest(
         "POST" if request.form else "GET",
-        redactor.text(url.path),
-        {name: redactor.parameter(request, name, value) for name, value in parameters},
-        redactor.headers(entry.sent.headers),
+        redactor.redact_text(url.path),
+        {name: redactor.redact_parameter(request, name, value) for name, value in parameters},
+        redactor.redact_headers(entry.sent.headers),
     )
     if isinstance(result, Exception):
-        return Exchange(recorded_request, failure=redactor.text(str(result)))
-    headers, encoding = redactor.headers(result.headers), result.headers.get("content-encoding", "")
+        return Exchange(recorded_request, failure=redactor.redact_text(str(result)))
+    headers, encoding = (
+        redactor.redact_headers(result.headers),
+        result.headers.get("content-encoding", ""),
+    )
     try:
         body = decompress(result.body, encoding, request.max_bytes)
     except PpcFetchError as error:  # An undecodable body cannot be redacted, so omit it.
         response = RecordedResponse(result.status, headers, None)
-        return Exchange(recorded_request, response, redactor.text(str(error)))
-    text = redactor.body(request, body).decode(errors="surrogateescape")
+        return Exchange(recorded_request, response, redactor.redact_text(str(error)))
+    text = redactor.redact_body(request, body).decode(errors="surrogateescape")
     return Exchange(recorded_request, RecordedResponse(result.status, headers, text))
 
 

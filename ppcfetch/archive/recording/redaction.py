@@ -154,7 +154,7 @@ class Redactor:
             if len(value) >= _MIN_DISTINCT_LENGTH:
                 self.add_secret(value.encode())
 
-    def body(self, request: ArchiveRequest, body: bytes) -> bytes:
+    def redact_body(self, request: ArchiveRequest, body: bytes) -> bytes:
         """Redact a response body. HTML loses its scripts, styles, comments and attributes."""
         is_json = json_text(body).startswith((b"{", b"["))
         if not is_json:
@@ -172,23 +172,23 @@ class Redactor:
             return _PROVIDER_NAME_PATTERN.sub(_pseudonymise_field, body)
         return body
 
-    def headers(self, headers: Mapping[str, str]) -> dict[str, str]:
+    def redact_headers(self, headers: Mapping[str, str]) -> dict[str, str]:
         """Return the headers with every value masked, except those known to be safe."""
         redacted = {}
         for name, value in headers.items():
             if _SAFE_HEADER_PATTERN.fullmatch(name):
-                redacted[name] = self.text(_mask_queries(value.encode()).decode())
+                redacted[name] = self.redact_text(_mask_queries(value.encode()).decode())
             else:
                 redacted[name] = _MASK.decode()
         return redacted
 
-    def parameter(self, request: ArchiveRequest, name: str, value: str) -> str:
+    def redact_parameter(self, request: ArchiveRequest, name: str, value: str) -> str:
         """Return a request's parameter, redacted in the same way as in responses."""
         if name in {"api_key", "q"}:
             return _MASK.decode()
-        return self.body(request, value.encode()).decode(errors="replace")
+        return self.redact_body(request, value.encode()).decode(errors="replace")
 
-    def text(self, text: str) -> str:
+    def redact_text(self, text: str) -> str:
         """Return a redacted message or other short text."""
         encoded = text.encode(errors="replace")
         return pseudonymise(self._mask_secrets(encoded)).decode(errors="replace")

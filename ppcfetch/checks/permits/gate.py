@@ -89,7 +89,7 @@ class Gate:
                 free = None  # It stays None if Redis is unavailable, too.
                 # Billed searches always use the queue, which applies the provider's quota.
                 if self._limits.is_billed or has_waiting_jobs(self._database):
-                    free = self.buckets.free()
+                    free = self.buckets.free_permits()
                 if free:
                     return self._acquire_through_queue(job, free, take_token)
         except DatabaseUnavailable:
@@ -112,13 +112,14 @@ class Gate:
         permit_or_delay = take_token(job.pool)
         if isinstance(permit_or_delay, Permit):
             return permit_or_delay
-        if self.buckets.free() is None:  # Without Redis, nothing could wake the job from the queue.
+        # Without Redis, nothing could wake the job from the queue.
+        if self.buckets.free_permits() is None:
             return permit_or_delay
         raise NoPermit
 
     def acquire_without_job(self, take_token: TakeToken) -> Permit | timedelta:
         """Return a permit for a probe of the archive, in the operator's turn, or a retry delay."""
-        free = self.buckets.free()
+        free = self.buckets.free_permits()
         if free is None:
             return take_token(Pool.BULK)
         with translate_db_errors():
@@ -138,7 +139,7 @@ class Gate:
         with translate_db_errors():
             if not has_waiting_jobs(self._database):
                 return None
-            free = self.buckets.free()
+            free = self.buckets.free_permits()
             if free is None:  # Redis is unavailable.
                 return MAX_POLL_DELAY
             if not free[Pool.INTERACTIVE].permits:  # No pool has a permit, so all of them wait.
@@ -212,7 +213,7 @@ class Gate:
             return permit_or_delay
 
         # Queue only if the bucket is empty. Otherwise the job would be woken again immediately.
-        free = self.buckets.free()
+        free = self.buckets.free_permits()
         if free and self._needs_long_wait(free[pool]):
             raise NoPermit
         return permit_or_delay

@@ -37,8 +37,9 @@ from ppcfetch.infrastructure.local_servers import running
 from ppcfetch.infrastructure.local_servers.system_user import find_data_root
 from ppcfetch.settings import PREFIX, Settings, settings_in_environment
 from ppcfetch.settings.parsing import data_folder
-from ppcfetch.wiring.addresses import DEMO_EMAIL, find_source
+from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_engine
+from ppcfetch.wiring.demo_shops import DEMO_EMAIL
 from ppcfetch.wiring.running_database import running_database
 
 _DEFAULT_FILE = Path(".env")

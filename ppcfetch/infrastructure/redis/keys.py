@@ -75,12 +75,12 @@ class Keys:
         return f"{self.prefix}:pace:{egress}"
 
     @property
-    def paces(self) -> str:
+    def failure_streak(self) -> str:
         """The state shared by all egresses: the number of consecutive unanswered requests."""
         return f"{self.prefix}:pace"
 
     @property
-    def askers(self) -> str:
+    def active_processes(self) -> str:
         """The processes that recently asked for permission to send a request, and when."""
         return f"{self.prefix}:askers"
 

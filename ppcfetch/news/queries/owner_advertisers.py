@@ -15,7 +15,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.followed import client_domains_sql, listed_domains_sql, rival_domains_sql
+from ppcfetch.followed import client_domains_sql, rival_domains_sql, visible_list_entries_sql
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.queries.ad_fractions import (
@@ -177,7 +177,7 @@ def _read_clients_with_unfamiliar_accounts(
         SELECT domain
         FROM (
             -- A domain is a client if a list has it as one, unless it is followed as a rival,
-            SELECT domain FROM ({listed_domains_sql(viewer)}) listed WHERE NOT is_rival
+            SELECT domain FROM ({visible_list_entries_sql(viewer)}) listed WHERE NOT is_rival
             EXCEPT {rival_domains_sql(viewer)}
             -- or if it is followed as a client.
             UNION {client_domains_sql(viewer)}

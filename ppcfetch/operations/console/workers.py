@@ -21,7 +21,7 @@ from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, job_view_from_row
 from ppcfetch.operations.recoveries import Recovery, read_recent_recoveries
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.worker_liveness import (
-    SILENT_AFTER_LEASES,
+    MAX_SILENT_LEASE_FRACTION,
     Liveness,
     process_label,
     read_liveness,
@@ -55,7 +55,7 @@ class Worker:
         if self.process is None or self.is_dead:
             return "gone"
         if self.heartbeat_age and self.lease:
-            max_heartbeat_age = self.lease * SILENT_AFTER_LEASES
+            max_heartbeat_age = self.lease * MAX_SILENT_LEASE_FRACTION
             if self.heartbeat_age > max_heartbeat_age:
                 return "silent"
         return "busy" if self.jobs else "idle"
@@ -145,7 +145,7 @@ def _heartbeat_age(jobs: Sequence[JobView], now: datetime) -> timedelta | None:
 def _seems_alive(row: Row[Any], jobs: Sequence[JobView], now: datetime) -> bool:
     """Return whether a worker's registration is current, or one of its jobs was just renewed."""
     age = _heartbeat_age(jobs, now)
-    is_beating = age is not None and row.lease and age <= row.lease * SILENT_AFTER_LEASES
+    is_beating = age is not None and row.lease and age <= row.lease * MAX_SILENT_LEASE_FRACTION
     return bool(row.is_alive or is_beating)
 
 

@@ -170,7 +170,7 @@ def _explain_rows(
                 pace = cached_pace(_request_kind(job), job.pool)
                 budget_reasons[job.id] = _budget_reason(pace)
     sweep_errors = tuple(
-        str(failure) for failure in read_failed_tasks(engine) if failure.chore in _PUBLISHING_TASKS
+        str(failure) for failure in read_failed_tasks(engine) if failure.name in _PUBLISHING_TASKS
     )
     server_outages = tuple(diagnosis for diagnosis in broken if diagnosis.away)
     situations = [

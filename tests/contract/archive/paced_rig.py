@@ -116,7 +116,7 @@ class PacedWorker(StageClock):
         fill_preview_slots(self.engine, 2)
         while self._run_next() or self._wait_for_permit():
             pass
-        free = self.gate.wake_next(self) and self.gate.buckets.free()
+        free = self.gate.wake_next(self) and self.gate.buckets.free_permits()
         permit_wait = free and max(free[Pool.BULK].wait, self._hourly_wait())
         waits = [self.postgres.run(DUE_IN)[0][0], permit_wait]
         return min((wait for wait in waits if wait is not None), default=None)

@@ -26,7 +26,7 @@ from ppcfetch.infrastructure.local_servers import folder as files
 from ppcfetch.infrastructure.local_servers import running
 from ppcfetch.notifications.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
+from ppcfetch.wiring.demo_shops import DEMO_CLIENT, DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
 from tests.contract.ad_content.content_rig import Bell
 from tests.contract.cli.commands_rig import Commands
 

@@ -13,7 +13,7 @@ from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.cli.setup.command import setup
 from ppcfetch.errors import ArchiveUnavailable, ConfigurationError, KeyRefused
 from ppcfetch.settings import load_settings
-from ppcfetch.wiring.addresses import DEMO_EMAIL
+from ppcfetch.wiring.demo_shops import DEMO_EMAIL
 from tests.contract.cli.commands_rig import Commands
 from tests.support.archives.emulated import running_emulator
 from tests.support.archives.sources import KEY, PROVIDERS, billed, set_plan

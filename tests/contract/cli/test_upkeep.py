@@ -16,8 +16,8 @@ from ppcfetch.infrastructure.database import migrate
 from ppcfetch.operations.alarms import Alarms, build_alarm_causes
 from ppcfetch.operations.idleness import skippable_alarms
 from ppcfetch.settings import load_settings
-from ppcfetch.wiring.addresses import ensure_secret_key
 from ppcfetch.wiring.running_database import running_database
+from ppcfetch.wiring.site_security import ensure_secret_key
 from ppcfetch.wiring.terminal_alarms import TerminalAlarms
 from tests.support.programs import require
 from tests.support.source import ROOT

@@ -5,7 +5,7 @@ from threading import Thread
 
 from fixtures.emulator.days import day_of
 from fixtures.emulator.server import EmulatorServer
-from ppcfetch.wiring.addresses import DEMO_CLIENT
+from ppcfetch.wiring.demo_shops import DEMO_CLIENT
 from tests.e2e.loopback import ask
 from tests.support.archives.emulated import SEED, TODAY
 

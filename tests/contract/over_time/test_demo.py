@@ -13,7 +13,7 @@ from ppcfetch.ad_content.chart_samples import ChartSampler
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.wiring.addresses import DEMO_RIVALS, EXAMPLE_DOMAINS
+from ppcfetch.wiring.demo_shops import DEMO_RIVALS, EXAMPLE_DOMAINS
 from tests.bench.market.agency import CHECK_HOUR, date_of, open_agency
 from tests.support.archives.emulated import SEED
 from tests.support.tiers import sample

@@ -7,7 +7,7 @@ import pytest
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
-from ppcfetch.wiring.addresses import is_local_link
+from ppcfetch.wiring.site_security import is_local_link
 from tests.support.routes import NEW_PASSWORD, store_examples
 from tests.support.site import ADA, DOMAIN, OPERATOR, PASSWORD, send, token_in
 from tests.support.waiting import wait_until

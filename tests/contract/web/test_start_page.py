@@ -10,7 +10,7 @@ from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.days import PACIFIC, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import day
-from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
+from ppcfetch.wiring.demo_shops import DEMO_EMAIL, DEMO_LIST, DEMO_RIVALS
 from tests.contract.web.test_lists import words
 from tests.contract.web.test_shown_payers import ACCOUNTS, OWNER, RESELLER, judge, store_rival
 from tests.support.routes import store_list

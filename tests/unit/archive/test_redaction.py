@@ -14,7 +14,7 @@ def test_an_escaped_secret_and_each_of_several_cookies_are_removed(secret):
     redactor.add_secret(b"a-key/with-slash")
     redactor.add_cookie("A=first=one; Expires=Fri, 01 Jan 2027 00:00:00 GMT, B=second-2, C=1")
 
-    assert redactor.text(f"Refused {secret} 1 time") == "Refused *** 1 time"
+    assert redactor.redact_text(f"Refused {secret} 1 time") == "Refused *** 1 time"
 
 
 @pytest.mark.parametrize(
@@ -26,6 +26,6 @@ def test_an_escaped_secret_and_each_of_several_cookies_are_removed(secret):
     ],
 )
 def test_the_address_of_a_file_stays_but_not_who_asked_for_it(address):
-    redacted = Redactor().text(f"{address}?ip=192.0.2.7&to=ada@2x.png.example")
+    redacted = Redactor().redact_text(f"{address}?ip=192.0.2.7&to=ada@2x.png.example")
 
     assert redacted == f"{address}?ip=***&to=***"

@@ -18,7 +18,7 @@ from ppcfetch.ad_volume.rules import find_volume_changes
 from ppcfetch.ad_volume.thresholds import BIG_SHARE, LAG_DAYS
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
-from ppcfetch.wiring.addresses import DEMO_CLIENT, DEMO_RIVALS, EXAMPLE_DOMAINS
+from ppcfetch.wiring.demo_shops import DEMO_CLIENT, DEMO_RIVALS, EXAMPLE_DOMAINS
 from tests.support.archives.emulated import SEED, TODAY
 from tests.support.tiers import first_only
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.settings import why_country_is_unread
+from ppcfetch.settings import describe_mistyped_country
 
 
 @pytest.mark.parametrize(
@@ -23,4 +23,4 @@ def test_a_lost_country_is_named_by_its_line(lines, is_unread, tmp_path, monkeyp
     (tmp_path / ".env").write_text(lines)
     monkeypatch.chdir(tmp_path)
 
-    assert why_country_is_unread().startswith(".env, line 1") is is_unread
+    assert describe_mistyped_country().startswith(".env, line 1") is is_unread
