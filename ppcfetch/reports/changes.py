@@ -62,9 +62,11 @@ class ReportRow:
     line: EventText = EventText("")  # noqa: RUF009 - it is frozen
     """The words that the client reads."""
     sentence: str = ""
-    """The whole change in words, if it is a major one."""
+    """The change as a full sentence for the report's summary; empty unless it is a major one."""
     label: str = ""
+    """The kind of news in a word or two."""
     note: str = ""
+    """An addition to the line, such as "+28%" for a price change."""
     old_phrase: str = ""
     found_on: date | None = None
     """The day on which the change was found, if it happened before the report's period."""
@@ -144,7 +146,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     Args:
         names: The names to print instead of the rivals' own, by domain.
         in_detail: The rivals that get `main_row_limit` main rows and an expandable section.
-        with_volume_changes: Whether to report volume changes.
+        with_volume_changes: Whether to report launches, stops and other volume changes.
         with_payers: Whether to report the volume changes of third-party advertisers too.
         with_feeds: Whether to sum up many price changes in one row.
         unticked: The keys of offers that the row of a launch must not quote.
@@ -298,8 +300,8 @@ def _renamed(event: DetailedRow, names: Mapping[str, str]) -> DetailedRow:
 
 def _build_row(event: DetailedRow, period: ReportPeriod, unticked: Collection[str]) -> ReportRow:
     """Build a row with its nested rows. Its own text omits the unconfirmed and unticked ones."""
-    # A volume change has all its copy changes in `under`, and the first few of them again in
-    # `opened`, with their texts loaded. Each of those few gets a nested row.
+    # A launch, say, has all the copy changes that came with it in `nested_rows`. The first few are
+    # in `listed_rows` too, with their texts loaded, and only those get a row in the report.
     nested_events = event.listed_rows if event.nested_rows else ()
     nested_rows = []
     quotable_events = []
@@ -312,14 +314,7 @@ def _build_row(event: DetailedRow, period: ReportPeriod, unticked: Collection[st
             quotable_events.append(nested_event)
 
     if len(quotable_events) < len(nested_events):
-        events_without_text = event.nested_rows[len(nested_events) :]
-        event = replace(
-            event,
-            nested_rows=[*quotable_events, *events_without_text],
-            listed_rows=quotable_events,
-            example_ads=(),  # The launch's example ads would show the omitted words.
-            shared_words="",
-        )
+        event = _quoting_only(event, quotable_events)
 
     row = replace(_build_single_row(event, period), nested_rows=nested_rows)
     if is_price_feed(event):
@@ -327,6 +322,19 @@ def _build_row(event: DetailedRow, period: ReportPeriod, unticked: Collection[st
         key = f"{row.key}{period.last:%Y%m}"
         return replace(row, key=key, former_keys=[key, *row.former_keys], topics=())
     return row
+
+
+def _quoting_only(event: DetailedRow, quotable_events: Sequence[DetailedRow]) -> DetailedRow:
+    """Return a volume change that no longer quotes its other loaded copy changes."""
+    loaded_count = len(event.listed_rows)
+    events_without_text = event.nested_rows[loaded_count:]
+    return replace(
+        event,
+        nested_rows=[*quotable_events, *events_without_text],
+        listed_rows=quotable_events,
+        example_ads=(),  # The launch's example ads would show the omitted words.
+        shared_words="",
+    )
 
 
 def _build_single_row(event: DetailedRow, period: ReportPeriod) -> ReportRow:
@@ -340,7 +348,9 @@ def _build_single_row(event: DetailedRow, period: ReportPeriod) -> ReportRow:
         ended_on = None
     if event.kind is Kind.TAKEN_DOWN:
         line = replace(_with_stop_first(line, event, period), is_warning=False)
-        line = line.with_clauses(Clause((), dependencies_of(*event.single_events)), ())
+        # The whole sentence relies on the events merged into this one, and no part has its own.
+        sentence_frame = Clause((), dependencies_of(*event.single_events))
+        line = line.with_clauses(sentence_frame, ())
 
     ad_key = None
     if event.has_current_ad and not ended_on:

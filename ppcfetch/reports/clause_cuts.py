@@ -13,9 +13,9 @@ from collections.abc import Mapping, Sequence
 
 from lxml.html import HtmlElement
 
+from ppcfetch.reports.claims import ReportedClaim
 from ppcfetch.reports.repeats import contains_phrase, cut_repeated_phrase
 from ppcfetch.reports.stored_page import dependent_elements, element_dependencies
-from ppcfetch.reports.withdrawals import ReportedClaim
 
 _LEADING_SEPARATORS_XPATH = ".//*[@class='series']/*[1]/*[@class='joint']"
 _ROW_QUOTATIONS_XPATH = "ancestor-or-self::li[1]//*[@class='quotation']"

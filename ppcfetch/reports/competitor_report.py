@@ -1,13 +1,13 @@
 """Build the report that an agency sends to a client: rivals' news, brand use, figures and ads.
 
 Ada prepares July's report to Oak. Each piece of news, such as "Elm cut a price", is a *row* with a
-checkbox. A rival has a few main rows (`listed`) and more collapsed rows (`further`). If Ada unticks
-a row, it is *left out*, and no other section may show that news either. An unconfirmed row is left
-out until she ticks it.
+checkbox. A row is *left out* if Ada unticks it, and then no other section may show that news.
+A row whose amount OCR may have misread is left out until she confirms it with a tick.
 
 A new link stores its page, so a report is built for a sent link (`options.is_sent`) only if that is
 a *legacy link*, which has no stored page. Such a report must not gain anything that its author
 never saw: neither news that was found later, nor sections that later releases have added.
+The older the link, the more it lacks: `ReportOptions` says which option marks which layout.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -61,7 +61,7 @@ from ppcfetch.reports.report import (
     read_ticked_ads,
 )
 from ppcfetch.reports.saved_ads import SavedAd
-from ppcfetch.reports.unticked import Unticked, read_repeats
+from ppcfetch.reports.unticked import LeftOutFilter, read_repeats
 from ppcfetch.watches.known_days import read_known_days
 
 
@@ -73,7 +73,7 @@ class Example:
     note: str = ""
     change: ReportRow | None = None
     revealed_rivals: Sequence[str] = ()
-    """The rivals whose advertiser ran the ad. A secret link loses the ad with any of them."""
+    """The rivals whose advertiser ran the ad. If one leaves the list, shared links drop the ad."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,6 +102,7 @@ class CompetitorReport:
     shops: Sequence[Shop] = ()
     """The offer table: what the client and the largest rivals offer at the period's end."""
     more_shops: int = 0
+    """How many of the report's domains the offer table omits."""
     facts: Mapping[DomainName, Facts] = field(default_factory=dict)
     """Each domain's figures and sample ads: the client first, then rivals by running ads."""
     mentions: Sequence[MentionRows] = ()
@@ -141,9 +142,9 @@ def read_competitor_report(
     # The author's form offers all news, but the client gets only the ticked rows.
     mentions = read_mention_rows(connection, options, names)
     all_changes = _read_all_changes(connection, base, names, hidden, is_over=is_over)
-    form_choices = [with_unticked_keys(rival, options.unticked) for rival in all_changes]
-    left_out_rows = _read_left_out_keys(connection, options, all_changes)
-    ticked_changes = _select_ticked(options, all_changes, mentions, left_out_rows)
+    rekeyed_changes = [with_unticked_keys(rival, options.unticked) for rival in all_changes]
+    left_out_row_keys = _read_left_out_keys(connection, options, all_changes)
+    ticked_changes = _select_ticked(options, all_changes, mentions, left_out_row_keys)
 
     brand_uses = read_brand_uses(connection, options, options.findings)
     saved_ads = read_ticked_ads(connection, options)
@@ -152,24 +153,20 @@ def read_competitor_report(
         saved_ads = redact_saved_ads(hidden, saved_ads)
 
     # The news that was left out must not reappear in charts, sample ads or the table of offers.
-    left_out = left_out_rows | keys_of_offers(all_changes, options.unticked)
-    unticked_quotes = {}
+    left_out = left_out_row_keys | keys_of_offers(all_changes, options.unticked)
+    unticked_mentions = {}
     if not options.is_sent:
-        unticked_quotes = {rival.domain: rival.unticked for rival in mentions}
-    unticked = Unticked(left_out, form_choices, quotes=unticked_quotes)
+        unticked_mentions = {rival.domain: rival.unticked for rival in mentions}
+    content_filter = LeftOutFilter(left_out, rekeyed_changes, unticked_mentions=unticked_mentions)
 
     featured: Sequence[StoredAd] = ()
     if options.is_concise:
         featured = _read_ads_of_rows(connection, ticked_changes)
-    facts = _read_facts(connection, base, unticked, featured=featured, is_over=is_over)
+    facts = _read_facts(connection, base, content_filter, featured=featured, is_over=is_over)
     facts = redact_facts(hidden, facts)
     sample_ads = [ad for entry in facts.values() for ad in entry.ads]
 
-    # A legacy link that records no ticks is older than the table of offers. Its author never saw
-    # that table, and could not untick its entries.
-    shops: Sequence[Shop] = ()
-    if options.confirmed is not None:
-        shops = read_shops_of_report(connection, base)
+    shops = _read_offer_table(connection, base)
 
     return CompetitorReport(
         options=options,
@@ -181,17 +178,26 @@ def read_competitor_report(
         unchecked_names=base.unchecked_names,
         examples=_read_examples(connection, options, saved_ads),
         is_unfinished=is_unfinished(connection, domains),
-        all_changes=form_choices,
+        all_changes=rekeyed_changes,
         names=names,
         mentions=mentions,
         left_out=left_out,
         facts=facts,
         repeats=read_repeats(connection, sample_ads, options.unticked),
-        shops=unticked.shorten_quotes(connection, redact_shops(hidden, shops)),
+        shops=content_filter.shorten_quotes(connection, redact_shops(hidden, shops)),
         more_shops=base.domain_count - len(shops),
         early_counts=early_counts,
         news_warnings=_describe_missing_news(connection, options, names),
     )
+
+
+def _read_offer_table(connection: Connection, base: Report) -> Sequence[Shop]:
+    """Return each domain with its current offers."""
+    # A legacy link that records no ticks is older than the table of offers. Its author never saw
+    # that table, and could not untick its entries.
+    if base.options.confirmed is None:
+        return ()
+    return read_shops_of_report(connection, base)
 
 
 def _read_all_changes(
@@ -245,10 +251,7 @@ def _select_ticked(
 
 
 def _all_rows(changes: Sequence[RivalRows]) -> list[ReportRow]:
-    rows: list[ReportRow] = []
-    for rival in changes:
-        rows += rival.rows
-    return rows
+    return [row for rival in changes for row in rival.rows]
 
 
 def _read_examples(
@@ -267,9 +270,9 @@ def _read_examples(
 def _describe_missing_news(
     connection: Connection, options: ReportOptions, names: Mapping[str, str]
 ) -> Mapping[str, str]:
-    """Return a sentence for each domain, so that a stored link can drop it with its rival.
+    """Return a warning for each domain whose news may be incomplete; none for a legacy link.
 
-    A legacy link gets none, since its author never saw them.
+    Each domain gets its own sentence, so that a shared link can drop it if that rival is removed.
     """
     if options.is_sent:
         return {}
@@ -361,7 +364,7 @@ def _read_ads_of_rows(connection: Connection, changes: Sequence[RivalRows]) -> S
 def _read_facts(
     connection: Connection,
     base: Report,
-    unticked: Unticked,
+    content_filter: LeftOutFilter,
     *,
     featured: Sequence[StoredAd],
     is_over: bool,
@@ -391,18 +394,18 @@ def _read_facts(
         marked = []
         for event in volume_changes:
             is_unseen = options.sent_at is not None and event.known_at > options.sent_at
-            if not (is_unseen or unticked.hides_event(event)):
+            if not (is_unseen or content_filter.hides_event(event)):
                 marked.append(event)
         facts[domain] = replace(entry, volume_changes=marked)
 
-    unticked = replace(unticked, volume_changes=all_volume_changes)
+    content_filter = replace(content_filter, volume_changes=all_volume_changes)
     rivals = [domain for domain in domains if domain != options.client]
     return with_newest_ads(
         connection,
         facts,
         rivals,
         options.user_id,
-        filter_ads=partial(unticked.filter_ads, connection),
+        filter_ads=partial(content_filter.filter_ads, connection),
         featured=featured,
         clients=(),
         with_longest=True,

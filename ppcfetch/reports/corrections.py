@@ -19,11 +19,12 @@ from ppcfetch.ad_copy.copy_changes import ENDING_KINDS
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.formatting import _, isolate_bidi
 from ppcfetch.news_kinds import CopyChangeKind, Kind
+from ppcfetch.reports.claims import BRAND_USE, MENTION, ReportedClaim
 from ppcfetch.reports.clause_cuts import cut_clauses, find_quotation_in_clauses, has_clauses
 from ppcfetch.reports.dependencies import FALL, IDLE
 from ppcfetch.reports.page_cuts import cut_from_sentences, find_quotation_in_sentences
 from ppcfetch.reports.stored_page import StoredPage, dependent_elements, drop_invalidated
-from ppcfetch.reports.withdrawals import BRAND_USE, MENTION, InvalidatedParts, ReportedClaim
+from ppcfetch.reports.withdrawals import InvalidatedParts
 
 _NOUN_BY_KIND: Mapping[str, str] = {
     Kind.ADS_LAUNCHED: _("launch"),

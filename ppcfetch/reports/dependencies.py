@@ -113,8 +113,8 @@ def supports_claim(event: Row[Any], reported_kind: str | None) -> bool:
     if reported_kind is None:
         return True
 
-    reported = blank_copy_change(reported_kind)
-    current = blank_copy_change(event.copy_change_kind)
+    reported = _blank_copy_change(reported_kind)
+    current = _blank_copy_change(event.copy_change_kind)
     if reported.is_minor:
         return True
     if reported.kind in _NEW_TEXT_KINDS and current.kind is CopyChangeKind.VARIANT:
@@ -128,7 +128,12 @@ def supports_claim(event: Row[Any], reported_kind: str | None) -> bool:
     return True
 
 
-def blank_copy_change(kind: str) -> CopyChange:
+def is_minor_kind(kind: str) -> bool:
+    """Return whether copy changes of this kind are minor."""
+    return _blank_copy_change(kind).is_minor
+
+
+def _blank_copy_change(kind: str) -> CopyChange:
     """Return a copy change without content, to look up the properties of its kind."""
     return CopyChange(CopyChangeKind(kind), 0, 0)
 

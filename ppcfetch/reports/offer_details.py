@@ -2,8 +2,8 @@
 
 For "Tents $60", that may be: shown since 10 March in 12 ads, after a cut from $80. A *run* is a row
 of `offer_runs`, a time in which one advertiser showed one offer. Its `first_day` is '-infinity' if
-unknown, and its `last_day` is 'infinity' while it is shown. The module `offer_runs` has more, and
-explains the planner hints `|| ''` and `OFFSET 0`.
+unknown, and its `last_day` is 'infinity' while it is shown. The table `offer_ads` has such a time
+for each single ad.
 """
 
 from collections.abc import Sequence
@@ -44,6 +44,16 @@ class OfferEvent(NamedTuple):
     """An ad in which the change was seen."""
 
 
+class LatestAd(NamedTuple):
+    """One of the last ads that made an offer."""
+
+    phrase_id: int
+    creative_id: str
+    first_day: date
+    is_shown: bool
+    """Whether the ad lasted until the end of the run or of the period, whichever came first."""
+
+
 class OfferDetails(NamedTuple):
     """What is stored about an offer's latest run."""
 
@@ -54,13 +64,7 @@ class OfferDetails(NamedTuple):
     ads: int
     """The ads that made the offer in the period, from any advertiser."""
     event: OfferEvent | None
-
-    # These four lists have one entry for each of the latest ads.
-    phrase_ids: Sequence[int]
-    creative_ids: Sequence[str]
-    first_days: Sequence[date]
-    are_shown: Sequence[bool]
-    """Whether the ad lasted until the end of the run or of the period, whichever came first."""
+    latest_ads: Sequence[LatestAd]
 
 
 def read_offer_details(
@@ -73,9 +77,11 @@ def read_offer_details(
     details = []
     for row in as_named_tuples(rows):
         event = None
-        if row.move:
-            change = _COPY_CHANGE_DECODER.decode(row.move)
+        if row.copy_change:
+            change = _COPY_CHANGE_DECODER.decode(row.copy_change)
             event = OfferEvent(change, row.day, row.is_doubted, row.creative_id)
+        ad_columns = (row.phrase_ids, row.creative_ids, row.first_days, row.are_shown)
+        latest_ads = [LatestAd(*values) for values in zip(*ad_columns, strict=True)]
         details.append(
             OfferDetails(
                 first_day=row.first_day,
@@ -83,10 +89,7 @@ def read_offer_details(
                 last_day=row.last_day,
                 ads=row.ads,
                 event=event,
-                phrase_ids=row.phrase_ids,
-                creative_ids=row.creative_ids,
-                first_days=row.first_days,
-                are_shown=row.are_shown,
+                latest_ads=latest_ads,
             )
         )
     return details
@@ -106,6 +109,7 @@ def _details_sql(offers: Sequence[OfferRow], period: ReportPeriod) -> Template:
     return t"""
         SELECT nullif(latest_run.first_day, '-infinity') AS first_day,
             nullif(beginning.since, '-infinity') AS since,
+            -- An open run lasts until its ads were last seen, or else until the last known day.
             coalesce(
                 nullif(latest_run.last_day, 'infinity'), latest_ads.seen_on, ({last_known_day})
             ) AS last_day,
@@ -115,7 +119,7 @@ def _details_sql(offers: Sequence[OfferRow], period: ReportPeriod) -> Template:
         FROM unnest(
             CAST({domains} AS text[]), CAST({topics} AS integer[]),
             CAST({advertiser_ids} AS text[]), CAST({event_ids} AS bigint[])
-        ) WITH ORDINALITY AS requested (domain, topic, advertiser_id, event_id, place)
+        ) WITH ORDINALITY AS requested (domain, topic, advertiser_id, event_id, ordinal)
         CROSS JOIN LATERAL (
             SELECT first_day, last_day, move_days, moves
             FROM offer_runs
@@ -126,29 +130,30 @@ def _details_sql(offers: Sequence[OfferRow], period: ReportPeriod) -> Template:
         CROSS JOIN LATERAL ({_beginning_sql(period)}) beginning
         CROSS JOIN LATERAL ({_latest_ads_sql(period)}) latest_ads
         LEFT JOIN LATERAL ({_event_sql(period)}) event ON true
-        ORDER BY requested.place
+        ORDER BY requested.ordinal
     """
 
 
 def _count_ads_sql(period: ReportPeriod) -> Template:
-    return t"""
-        (
-            SELECT sum({ads_in_period_sql(period)})
-            FROM offer_runs
-            WHERE domain = requested.domain
-                AND topic = requested.topic
-                AND first_day <= {period.last}
-                AND last_day >= least({period.first}, latest_run.last_day)
-        ) - (
-            -- The runs count an ad twice if it dropped the offer and resumed it in the period.
-            SELECT count(*)
-            FROM offer_ads
-            WHERE topic = requested.topic
-                AND domain || '' = requested.domain
-                AND previous_day >= {period.first}
-                AND first_day <= {period.last}
-        )
+    """Count the ads of all advertisers that made the offer in the period."""
+    ads_of_all_runs = t"""
+        SELECT sum({ads_in_period_sql(period)})
+        FROM offer_runs
+        WHERE domain = requested.domain
+            AND topic = requested.topic
+            AND first_day <= {period.last}
+            AND last_day >= least({period.first}, latest_run.last_day)
     """
+    # The runs count an ad twice if it dropped the offer and resumed it in the period.
+    ads_counted_twice = t"""
+        SELECT count(*)
+        FROM offer_ads
+        WHERE topic = requested.topic
+            AND domain || '' = requested.domain  -- Rules out the index that begins with domain.
+            AND previous_day >= {period.first}
+            AND first_day <= {period.last}
+    """
+    return t"({ads_of_all_runs}) - ({ads_counted_twice})"
 
 
 def _beginning_sql(period: ReportPeriod) -> Template:
@@ -169,21 +174,22 @@ def _beginning_sql(period: ReportPeriod) -> Template:
 
 def _latest_ads_sql(period: ReportPeriod) -> Template:
     """Select one row of arrays about the latest ads. It refers to `beginning` too."""
+    # This is null for an ad that no longer shows the offer.
+    last_sighting_of_ad = t"""
+        SELECT greatest(latest.first_day, {archive_day_sql(t"last_shown")})
+        FROM ads
+        WHERE ads.domain = requested.domain
+            AND ads.advertiser_id = requested.advertiser_id
+            AND ads.creative_id = latest.creative_id
+            AND latest.last_day = 'infinity'
+    """
     return t"""
         SELECT array_agg(phrase_id) AS phrase_ids,
             array_agg(creative_id) AS creative_ids,
             array_agg(last_day >= least({period.last}, latest_run.last_day)) AS are_shown,
             -- Python has no date for an unknown start, so its earliest date stands in.
             array_agg(greatest(first_day, beginning.since, '0001-01-01')) AS first_days,
-            -- The last sighting of any of these ads that still shows the offer.
-            max((
-                SELECT greatest(latest.first_day, {archive_day_sql(t"last_shown")})
-                FROM ads
-                WHERE ads.domain = requested.domain
-                    AND ads.advertiser_id = requested.advertiser_id
-                    AND ads.creative_id = latest.creative_id
-                    AND latest.last_day = 'infinity'
-            )) AS seen_on
+            max(({last_sighting_of_ad})) AS seen_on
         FROM (
             SELECT *
             FROM offer_ads
@@ -200,12 +206,12 @@ def _event_sql(period: ReportPeriod) -> Template:
     """Select the requested event, or else the run's last launch or change by the period's end."""
     # `moves` lists those events as JSON, which counts from 0, and `move_days` has their days. If
     # none has happened yet, the index is null, because -1 would mean the last entry.
-    moves_so_far = t"width_bucket({period.last}, latest_run.move_days)"
-    last_move = t"latest_run.moves -> (nullif({moves_so_far}, 0) - 1)"
+    events_so_far = t"width_bucket({period.last}, latest_run.move_days)"
+    last_event = t"latest_run.moves -> (nullif({events_so_far}, 0) - 1)"
     return t"""
-        SELECT day, is_doubted, creative_ids[1] AS creative_id, CAST(move AS text) AS move
+        SELECT day, is_doubted, creative_ids[1] AS creative_id, CAST(move AS text) AS copy_change
         FROM events
-        WHERE id = coalesce(requested.event_id, CAST({last_move} -> 'id' AS bigint))
+        WHERE id = coalesce(requested.event_id, CAST({last_event} -> 'id' AS bigint))
             AND NOT is_withdrawn
-        OFFSET 0
+        OFFSET 0  -- Makes the planner look up each event by its ID.
     """

@@ -6,7 +6,7 @@ says that one advertiser showed one offer from `first_day` to `last_day`. A run 
 `ends_on`, up to 30 days later. While it is shown, `last_day` and `ends_on` are 'infinity'.
 
 - A *shop* is a domain whose offers are read.
-- A *move* is the event that introduced an offer, such as the cut to $60, stored in the run as JSON.
+- The run's column `moves` lists the events that introduced the offer, such as the cut to $60.
 - A run is *steady* if nothing about it changed in the period. Most of a retailer's runs are. They
   are only counted and sorted by stored columns, so a query's cost depends mainly on what changed.
 
@@ -63,7 +63,7 @@ def shops_sql(
     """
     # PostgreSQL has no array of arrays of different lengths, so the IDs travel as one text.
     joined_ids = [" ".join(owner_ids[domain]) for domain in domains]
-    steady_day = str(steady_since or "-infinity")
+    steady_day = str(steady_since or "-infinity")  # No run has been steady since '-infinity'.
     return t"""
         SELECT requested.domain,
             string_to_array(requested.joined_ids, ' ') AS owner_ids,
@@ -109,8 +109,9 @@ def ads_in_period_sql(period: ReportPeriod) -> Template:
     return t"({started} - coalesce({stopped_before}, 0))"
 
 
-# A run has a sorted array `days`, and running totals of its ads for each of those days in `started`
-# and `stopped`. `width_bucket(day, days)` is the position of the last entry up to that day.
+# A run counts its ads in three parallel arrays. If two ads began on 1 March and one of them was
+# gone on 10 March, `days` is [1 March, 10 March], `started` is [2, 2] and `stopped` is [0, 1].
+# `width_bucket(day, days)` is the position of the last entry up to that day: 1 for 5 March.
 def _ads_started_by_sql(day: Template) -> Template:
     return t"started[width_bucket({day}, days)]"
 
@@ -122,20 +123,20 @@ def _ads_stopped_by_sql(day: Template) -> Template:
 def _changing_runs_sql(period: ReportPeriod) -> Template:
     """Select a shop's runs in the period that are not steady.
 
-    A run still looks open for some days after Google has removed the shop's ads, or after a change
-    of its amount. Such a run is *cut off*, unless one of its ads has been shown since.
+    A run still looks open for some days after Google has removed the shop's ads, or after the offer
+    got a new amount. `is_interrupted` marks such a run, unless one of its ads has been shown since.
     """
     # `move_days` has the day of each entry of `moves`. It counts from 1, and JSON counts from 0.
     moves_so_far = t"width_bucket({period.last}, move_days)"
-    is_shown_after_cut_off = t"""EXISTS (
+    is_shown_after_interruption = t"""EXISTS (
         SELECT FROM offer_ads
         WHERE offer_ads.domain = shops.domain
             AND offer_ads.topic = offer_runs.topic
             AND offer_ads.advertiser_id = offer_runs.advertiser_id
-            AND offer_ads.last_day > cut_off_on
+            AND offer_ads.last_day > interrupted_on
             AND offer_ads.last_day <= offer_runs.last_day
             AND (
-                SELECT {archive_day_sql(t"last_shown")} > cut_off_on
+                SELECT {archive_day_sql(t"last_shown")} > interrupted_on
                 FROM ads
                 WHERE ads.domain = shops.domain
                     AND ads.advertiser_id = offer_runs.advertiser_id
@@ -146,18 +147,18 @@ def _changing_runs_sql(period: ReportPeriod) -> Template:
         SELECT *,
             {IS_OWNERS_SQL} AS is_owners,
             {ads_in_period_sql(period)} AS ads,
-            -- The last move in the period, if there was one.
+            -- The last event in the period that introduced the offer, if there was one.
             CASE
                 WHEN move_days[{moves_so_far}] >= {period.first} THEN moves -> ({moves_so_far} - 1)
-            END AS move,
-            cut_off_on IS NOT NULL AND NOT {is_shown_after_cut_off} AS is_cut_off
+            END AS introduction,
+            interrupted_on IS NOT NULL AND NOT {is_shown_after_interruption} AS is_interrupted
         FROM offer_runs
         CROSS JOIN LATERAL (
             -- The day of the removal or the day before the change of amount, whichever is later.
             SELECT greatest(
                 shops.removed_on, CASE WHEN changed_on <= {period.last} THEN changed_on - 1 END
-            ) AS cut_off_on
-        ) cut_off
+            ) AS interrupted_on
+        ) interruption
         WHERE domain || '' = shops.domain
             AND ends_on > {period.first}
             AND first_day <= {period.last}
@@ -169,35 +170,42 @@ def _changing_runs_sql(period: ReportPeriod) -> Template:
 def changing_offers_sql(period: ReportPeriod) -> Template:
     """Select one row for each offer of a shop that is not steady, with what became of it.
 
-    `state` is an `OfferState`, and `news` is the move or the ending that caused that state. An
-    offer whose only news is that another amount replaced it is left out.
+    `state` is an `OfferState`, and `news` is the event that caused that state, as JSON. "Tents $80"
+    is left out if its only news is that it gave way to "Tents $60", whose row reports the cut.
+    """
+    # `is_replaced` is stored, and says that another amount replaced the offer at any time.
+    has_ended_by_itself = t"""CASE
+        WHEN is_replaced THEN ends_on <= {period.last}
+        -- Any other run has ended only if all ads were read up to its end.
+        ELSE coalesce(last_day <= {period.last} AND ends_on <= shops.all_read_on, false)
+    END"""
+    # What interrupted the run was no removal of ads, so it was a new amount.
+    is_interrupted_by_new_amount = t"""
+        is_interrupted AND interrupted_on IS DISTINCT FROM shops.removed_on
+    """
+    latest_run_of_each_offer = t"""
+        SELECT DISTINCT ON (topic)
+            topic, advertiser_id, first_day, is_owners, is_offer, ads,
+            is_interrupted, ending, introduction,
+            (is_replaced AND ends_on <= {period.last}) OR ({is_interrupted_by_new_amount})
+                AS has_given_way,
+            is_interrupted OR {has_ended_by_itself} AS has_ended
+        FROM ({_changing_runs_sql(period)} OFFSET 0) changing_runs
+        -- Prefer the owner's run to a reseller's.
+        ORDER BY topic, is_owners DESC, last_day DESC, ads DESC, advertiser_id
     """
     return t"""
         SELECT *,
             CASE
-                WHEN move IS NULL AND has_ended THEN 'ended'
-                WHEN move IS NULL THEN 'running'
-                WHEN CAST(move -> 'is_change' AS boolean) THEN 'changed'
+                WHEN introduction IS NULL AND has_ended THEN 'ended'
+                WHEN introduction IS NULL THEN 'running'
+                WHEN CAST(introduction -> 'is_change' AS boolean) THEN 'changed'
                 ELSE 'new'
             END AS state,
-            coalesce(move, CASE WHEN has_ended AND NOT is_cut_off THEN ending END) AS news
-        FROM (
-            -- The latest run of each offer, preferably the owner's.
-            SELECT DISTINCT ON (topic)
-                topic, advertiser_id, first_day, is_owners, is_offer, is_cut_off, ending, move, ads,
-                (is_replaced AND ends_on <= {period.last})
-                    -- What cut the run off was no removal, so it was a change of amount.
-                    OR (is_cut_off AND cut_off_on IS DISTINCT FROM shops.removed_on)
-                    AS was_replaced,
-                is_cut_off OR CASE
-                    WHEN is_replaced THEN ends_on <= {period.last}
-                    -- Any other run has ended only if all ads were read up to its end.
-                    ELSE coalesce(last_day <= {period.last} AND ends_on <= shops.all_read_on, false)
-                END AS has_ended
-            FROM ({_changing_runs_sql(period)} OFFSET 0) changing_runs
-            ORDER BY topic, is_owners DESC, last_day DESC, ads DESC, advertiser_id
-        ) latest_runs
-        WHERE move IS NOT NULL OR NOT was_replaced
+            coalesce(introduction, CASE WHEN has_ended AND NOT is_interrupted THEN ending END)
+                AS news
+        FROM ({latest_run_of_each_offer}) latest_runs
+        WHERE introduction IS NOT NULL OR NOT has_given_way
     """
 
 
@@ -213,12 +221,13 @@ def current_offers_sql(period: ReportPeriod) -> Template:
             sum({_ads_started_by_sql(final_day)} - {_ads_stopped_by_sql(final_day)}) AS ads
         FROM ({_changing_runs_sql(period)}) changing_runs
         WHERE is_owners
-            AND NOT is_cut_off
+            AND NOT is_interrupted
             AND benefit IS NOT NULL
             AND {lasts_until_sql(period.last)}
         GROUP BY topic, benefit, unit
         UNION ALL
-        SELECT topic, benefit, unit, advertiser_id, cost, is_doubted, last_ads
+        -- A steady offer has a single run, and its stored figures still apply.
+        SELECT topic, benefit, unit, advertiser_id, cost, is_doubted, last_ads AS ads
         FROM ({STEADY_RUNS_SQL}) steady_runs
         WHERE is_owners AND benefit IS NOT NULL
     """

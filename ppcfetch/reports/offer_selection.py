@@ -4,10 +4,13 @@ A retailer may advertise thousands of offers such as "Tents $80", while a list's
 for a few: the biggest changes, and each domain's most advertised price or discount. So the offers
 are ranked in the database, and ad text is loaded afterwards for the selected rows only.
 
-A *shop* is a domain whose offers are read, and a *topic* is an offer's ID. An offer's *benefit* is
-a price, discount, trial or perk, and a lower *cost* is better for the buyer. A *steady* offer did
-not change in the period. `offer_runs` has the fragments that the queries share, and explains the
-planner hints `|| ''` and `OFFSET 0`.
+Every query begins with `shops`, which has one row per domain, and joins each row to its offers. An
+offer has an ID (`topic`), a `benefit` (price, discount, trial or perk) and a `cost`, which is lower
+if the offer is better for the buyer. An offer that did not change in the period is called steady.
+
+`offer_runs` builds the shared subqueries, and `offer_rows` describes the resulting columns.
+`domain || ''` makes the planner use the index on that expression, and `OFFSET 0` keeps it from
+merging a subquery into the outer query.
 """
 
 import re
@@ -38,7 +41,7 @@ from ppcfetch.verdicts.store import read_user_verdicts
 _LARGEST_ADVERTISERS = 3
 """This many of a domain's advertisers are always examined for whether they are the owner's."""
 
-_RUNNING_COLUMNS_SQL = t"""
+_CURRENT_OFFER_COLUMNS_SQL = t"""
     shops.domain, true AS is_owners, false AS has_ended, 'running' AS state, NULL AS event_id
 """
 """The columns of an `OfferRow` that are the same for all current offers of a shop."""
@@ -91,8 +94,7 @@ class OfferSelection:
             is_listable DESC, is_minor, CAST(news -> 'points' AS real) DESC NULLS LAST,
             ads DESC, first_day DESC, domain, topic
         """
-        # Only the first few steady offers can be among the top ones. They get the columns of
-        # `classified`.
+        # Only the first few steady offers can be among the top ones.
         top_steady_offers = t"""
             SELECT domain, topic, advertiser_id, first_day, is_owners, false AS has_ended,
                 last_ads AS ads, 'running' AS state, NULL AS news, is_offer AS is_listable,
@@ -100,6 +102,10 @@ class OfferSelection:
             FROM steady
             ORDER BY is_offer DESC, is_owners DESC, last_ads DESC, first_day DESC, domain, topic
             LIMIT {limit}
+        """
+        candidate_columns = t"""
+            domain, topic, advertiser_id, first_day, is_owners, has_ended, ads, state, news,
+            is_listable, is_minor
         """
         count_major_changes_of_rivals = t"""
             SELECT jsonb_object_agg(state, count)
@@ -115,7 +121,7 @@ class OfferSelection:
             {self._with_shops(self._domains, steady_since=self.period.day_before)},
             changing AS MATERIALIZED (
                 SELECT shops.domain, topic, advertiser_id, first_day, is_owners, has_ended, ads,
-                    state, news, is_offer AND NOT was_replaced AS is_listable
+                    state, news, is_offer AND NOT has_given_way AS is_listable
                 FROM shops
                 CROSS JOIN LATERAL ({changing_offers_sql(self.period)}) offers
             ),
@@ -136,7 +142,11 @@ class OfferSelection:
                 ({count_major_changes_of_rivals}) AS rival_change_counts
             FROM (
                 SELECT *
-                FROM (SELECT * FROM classified UNION ALL ({top_steady_offers})) candidates
+                FROM (
+                    SELECT {candidate_columns} FROM classified
+                    UNION ALL
+                    SELECT {candidate_columns} FROM ({top_steady_offers}) top_steady
+                ) candidates
                 ORDER BY {most_newsworthy_first}
                 LIMIT {limit}
             ) top_offers
@@ -159,8 +169,9 @@ class OfferSelection:
         if limit is None:
             return self.best_for_buyer(domains, limit=None)
 
-        # Ranking all offers would be wasted. An offer's rank is the number of comparable offers
-        # that sort no later, by cost, then by descending ads, then by topic.
+        # Only the selected offers need a rank, so count the comparable offers that are at least as
+        # good as each. The tuples compare like `ORDER BY cost, ads DESC, topic`, in which an offer
+        # without a cost comes last.
         rank_of_top_offer = t"""
             SELECT count(*) FILTER (
                 WHERE (is_doubted, benefit, unit) = (top.is_doubted, top.benefit, top.unit)
@@ -171,7 +182,7 @@ class OfferSelection:
         """
         select_most_advertised = t"""
             {self._with_shops(domains, steady_since=self.period.last)}
-            SELECT {_RUNNING_COLUMNS_SQL}, ranked.*
+            SELECT {_CURRENT_OFFER_COLUMNS_SQL}, ranked.*
             FROM shops
             CROSS JOIN LATERAL (
                 WITH current_offers AS MATERIALIZED ({current_offers_sql(self.period)})
@@ -202,7 +213,7 @@ class OfferSelection:
         """
         select_best_offers = t"""
             {self._with_shops(domains, steady_since=self.period.last)}
-            SELECT {_RUNNING_COLUMNS_SQL}, ranked.*
+            SELECT {_CURRENT_OFFER_COLUMNS_SQL}, ranked.*
             FROM shops
             CROSS JOIN LATERAL (
                 SELECT *,
@@ -212,7 +223,7 @@ class OfferSelection:
                     ) AS rank
                 FROM ({current_offers_sql(self.period)}) current_offers
             ) ranked
-            WHERE (rank > CAST({limit} AS integer)) IS NOT true  -- A null limit keeps all rows.
+            WHERE CAST({limit} AS integer) IS NULL OR rank <= CAST({limit} AS integer)
             ORDER BY ads DESC, cost, topic
         """
         return self._run(select_best_offers)
@@ -244,7 +255,7 @@ class OfferSelection:
         )"""
         select_matches = t"""
             {self._with_shops([domain], steady_since=self.period.last)}
-            SELECT {_RUNNING_COLUMNS_SQL}, ranked.*, count(*) OVER () AS total_matches
+            SELECT {_CURRENT_OFFER_COLUMNS_SQL}, ranked.*, count(*) OVER () AS total_matches
             FROM shops
             CROSS JOIN LATERAL (
                 SELECT *,
@@ -255,7 +266,7 @@ class OfferSelection:
                 FROM ({current_offers_sql(self.period)}) current_offers
                 WHERE NOT is_doubted
             ) ranked
-            WHERE (topic = ANY(CAST({topics} AS integer[]))) IS NOT false  -- Null means any topic.
+            WHERE (CAST({topics} AS integer[]) IS NULL OR topic = ANY(CAST({topics} AS integer[])))
                 AND (CAST({patterns} AS text[]) = '{{}}' OR {has_all_words})
             ORDER BY ads DESC, cost, topic
             LIMIT {limit}
@@ -297,7 +308,11 @@ class OfferSelection:
         return {row.domain for row in self._run(select_domains)}
 
     def _with_shops(self, domains: Sequence[DomainName], *, steady_since: date | None) -> Template:
-        """Return the WITH clause that begins every query."""
+        """Return the WITH clause that begins every query.
+
+        Offers that have not changed after `steady_since` are read cheaply, from stored figures.
+        With None, every offer is worked out from its history.
+        """
         names = [domain.name for domain in domains]
         shops = shops_sql(names, self._owner_ids, self.period, steady_since)
         return t"WITH shops AS MATERIALIZED ({shops})"
@@ -315,34 +330,37 @@ def _read_owner_candidates(
     connection: Connection, domains: list[str], period: ReportPeriod
 ) -> set[tuple[str, str]]:
     """Return the domain and ID of each advertiser that may belong to that domain's owner."""
+    has_many_advertisers = t"""EXISTS (
+        SELECT FROM domain_advertisers
+        WHERE domain = requested.domain
+        OFFSET {_LARGEST_ADVERTISERS:literal}
+    )"""
+    advertisers_with_offers = t"""
+        SELECT DISTINCT advertiser_id
+        FROM offer_runs
+        WHERE domain || '' = requested.domain
+            AND ends_on > {period.first}
+            AND first_day <= {period.last}
+            AND {has_many_advertisers}  -- Otherwise the largest advertisers are all there are.
+    """
+    # A marketplace has thousands of these, which need not be examined again.
+    known_third_parties = t"""
+        SELECT unnest(strangers)
+        FROM domain_summaries JOIN domains USING (domain)
+        WHERE domain = requested.domain AND fetch_id = complete_fetch_id
+    """
+    largest_advertisers = t"""
+        SELECT advertiser_id
+        FROM domain_advertisers
+        WHERE domain = requested.domain
+        ORDER BY ads DESC
+        LIMIT {_LARGEST_ADVERTISERS:literal}
+    """
     select_candidates = t"""
         SELECT requested.domain, advertiser_id
         FROM unnest(CAST({domains} AS text[])) AS requested (domain)
         CROSS JOIN LATERAL (
-            -- All advertisers with offers in the period, unless the largest few are all there are,
-            SELECT DISTINCT advertiser_id
-            FROM offer_runs
-            WHERE domain || '' = requested.domain
-                AND ends_on > {period.first}
-                AND first_day <= {period.last}
-                AND EXISTS (
-                    SELECT FROM domain_advertisers
-                    WHERE domain = requested.domain
-                    OFFSET {_LARGEST_ADVERTISERS:literal}
-                )
-            -- but not the known third parties, of which a marketplace has thousands.
-            EXCEPT
-            SELECT unnest(strangers)
-            FROM domain_summaries JOIN domains USING (domain)
-            WHERE domain = requested.domain AND fetch_id = complete_fetch_id
-            -- The largest advertisers are candidates in any case.
-            UNION (
-                SELECT advertiser_id
-                FROM domain_advertisers
-                WHERE domain = requested.domain
-                ORDER BY ads DESC
-                LIMIT {_LARGEST_ADVERTISERS:literal}
-            )
+            ({advertisers_with_offers} EXCEPT {known_third_parties}) UNION ({largest_advertisers})
         ) candidates
     """
     rows = run_sql(connection, select_candidates, plan_once=True).all()

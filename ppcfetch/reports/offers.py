@@ -106,7 +106,10 @@ class Offer:
     run: LatestOfferRun | None = None
     """None if the owner does not make the offer at the period's end, even if others do."""
     rough_days: Collection[date] = ()
-    """The days on which a check noticed an edit of the example ad that may be much older."""
+    """The days of those edits of the example ad whose real date is unknown.
+
+    Each is the day on which a check noticed the edit, which may have been made much earlier.
+    """
 
     @property
     def ad_key(self) -> AdKey:
@@ -115,7 +118,7 @@ class Offer:
 
     @property
     def missed_on(self) -> date | None:
-        """The day of the check that first missed the offer, if its real last day is unknown."""
+        """The day on which a check found the offer gone, if we cannot tell when it really ended."""
         day_after = self.last_day + timedelta(days=1)
         if day_after in self.rough_days:
             return day_after
@@ -213,7 +216,7 @@ def _phrase_keys(offers: Sequence[tuple[OfferRow, OfferDetails]]) -> set[tuple[s
     """Return the keys of the phrases in the offers' latest ads, and before and after a change."""
     keys = set()
     for row, details in offers:
-        phrase_ids: list[int | None] = list(details.phrase_ids)
+        phrase_ids: list[int | None] = [ad.phrase_id for ad in details.latest_ads]
         if details.event:
             change = details.event.change
             phrase_ids += [change.phrase_id, change.old_phrase_id]
@@ -247,12 +250,12 @@ def _running_since(
 
     # "30% Off Boots" does not date from an older ad for "30% Off Tents".
     days_of_same_product = []
-    for phrase_id, first_day in zip(details.phrase_ids, details.first_days, strict=True):
-        phrase = phrases.get((domain, phrase_id), quoted)
+    for ad in details.latest_ads:
+        phrase = phrases.get((domain, ad.phrase_id), quoted)
         if _may_be_reworded(quoted, phrase):
-            days_of_same_product.append(first_day)
+            days_of_same_product.append(ad.first_day)
     product_since = min(days_of_same_product)
-    if product_since > min(details.first_days):
+    if product_since > min(ad.first_day for ad in details.latest_ads):
         return product_since
     # No other product had the offer earlier. It may be even older than these latest ads.
     return details.since
@@ -280,12 +283,9 @@ def _may_be_reworded(phrase: Phrase, other: Phrase) -> bool:
 
 def _rank_phrases(domain: str, details: OfferDetails, phrases: _Phrases) -> list[Phrase]:
     """Rank the phrases of the latest ads: untruncated first, then by ad count, then headlines."""
-    ad_counts = Counter[int]()
-    for phrase_id, is_shown in zip(details.phrase_ids, details.are_shown, strict=True):
-        if is_shown:
-            ad_counts[phrase_id] += 1
+    ad_counts = Counter(ad.phrase_id for ad in details.latest_ads if ad.is_shown)
     if not ad_counts:
-        ad_counts[details.phrase_ids[0]] = 1  # Fall back on the latest ad.
+        ad_counts[details.latest_ads[0].phrase_id] = 1  # Fall back on the latest ad.
 
     def sort_key(phrase: Phrase) -> tuple[bool, int, bool, int]:
         is_truncated = ends_in_ellipsis(phrase.text)
@@ -299,6 +299,7 @@ def _rank_phrases(domain: str, details: OfferDetails, phrases: _Phrases) -> list
 def _build_offer(row: OfferRow, details: OfferDetails, ranked_phrases: Sequence[Phrase]) -> Offer:
     """Return an offer that quotes the first phrase, and has the other texts as its variants."""
     quoted = ranked_phrases[0]
+    quoting_ads = [ad for ad in details.latest_ads if ad.phrase_id == quoted.id]
     headline, *variants = dict.fromkeys(phrase.excerpt for phrase in ranked_phrases)
     former_topics: set[int] = set()
     for phrase in ranked_phrases:
@@ -312,7 +313,7 @@ def _build_offer(row: OfferRow, details: OfferDetails, ranked_phrases: Sequence[
         last_day=details.last_day,
         has_ended=row.has_ended,
         advertiser_id=row.advertiser_id,
-        creative_id=details.creative_ids[details.phrase_ids.index(quoted.id)],
+        creative_id=quoting_ads[0].creative_id,
         topic=row.topic,
         phrase=sanitise_text(quoted.text),
         place=quoted.place,
@@ -353,7 +354,14 @@ def _with_copy_change(offer: Offer, event: OfferEvent, phrases: _Phrases) -> Off
         variants=[text for text in latest_texts if text != headline],
     )
 
-    if offer.state is not OfferState.CHANGED or not change.old_phrase_id:
+    if offer.state is OfferState.CHANGED:
+        return _with_old_phrase(offer, change, phrases)
+    return offer
+
+
+def _with_old_phrase(offer: Offer, change: CopyChange, phrases: _Phrases) -> Offer:
+    """Return a changed offer with its text before the change, if that is still stored."""
+    if not change.old_phrase_id:
         return offer
     old_phrase = phrases.get((offer.domain.name, change.old_phrase_id))
     if not old_phrase:

@@ -24,9 +24,9 @@ from ppcfetch.ad_copy.copy_changes import ENDING_KINDS
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.formatting import _, number
 from ppcfetch.news_kinds import Kind
+from ppcfetch.reports.claims import ReportedClaim
 from ppcfetch.reports.repeats import EXAMPLES_XPATH, contains_phrase, cut_repeated_phrase
 from ppcfetch.reports.stored_page import dependent_elements, element_dependencies
-from ppcfetch.reports.withdrawals import ReportedClaim
 
 _ROWS_XPATH = ".//*[@class='changes']//li[@data-rests-on]"
 _ROW_QUOTATIONS_XPATH = "p//bdi[not(@dir)][starts-with(., '“')]"

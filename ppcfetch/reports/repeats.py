@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from lxml.html import HtmlElement
 
 from ppcfetch.ad_copy.copy_changes import ENDING_KINDS
+from ppcfetch.reports.claims import ReportedClaim
 from ppcfetch.reports.stored_page import element_dependencies
-from ppcfetch.reports.withdrawals import ReportedClaim
 
 EXAMPLES_XPATH = "(.//ul[@class='ads' or @class='newest'] | .//td/ul)/li[@data-rests-on]"
 

@@ -69,7 +69,9 @@ class ReportOptions:
     unticked: Collection[str] = ()
     """The keys of the rows about rivals that are left out."""
     confirmed: Collection[str] | None = None
-    """The keys of the ticked opt-in rows. None, in legacy links, admits all unconfirmed rows."""
+    """The keys of the ticked rows that are left out by default, such as possible OCR errors.
+
+    None in older legacy links, which include the possible OCR errors and have no offer table."""
     with_volume_changes: bool = True
     """Whether to list launches, stops and the like, and the most advertised offers.
 
@@ -102,6 +104,7 @@ class DomainInPeriod:
     ads: int
     new: int
     chapter: Chapter | None
+    """Its advertisers and sample ads, which only the oldest legacy links show."""
     before: int | None = None
     """The previous period's ad count; None if ads may have expired or been missed."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
@@ -149,6 +152,7 @@ def read_base_report(connection: Connection, options: ReportOptions) -> Report:
     query = t"""
         SELECT count(*) AS domain_count,
             count(*) FILTER (WHERE NOT is_checked) AS unchecked_count,
+            -- The first few unchecked domains in alphabetical order.
             (array_agg(domain ORDER BY domain) FILTER (WHERE NOT is_checked))
                 [1 : {MAX_UNCHECKED_SHOWN:literal}] AS unchecked_names,
             bool_or(domain = {options.client.name}) AS has_client,

@@ -8,7 +8,7 @@ Each checkbox has a key, which begins with the domain:
 - An offer has a key such as `elm.example/running7`, where 7 is the offer's ID, its *topic*.
 - An ad has a key such as `elm.example/CR01…`.
 
-A *volume change* is a launch, a stop or the like.
+A *volume change* is news about the number of ads rather than their words, such as a launch.
 """
 
 from collections import defaultdict
@@ -105,7 +105,7 @@ def _is_duplicate(stored: StoredAd, other: Row[Any]) -> bool:
 
 
 @dataclass(frozen=True)
-class Unticked:
+class LeftOutFilter:
     """Filters a report's charts, sample ads and offers by what its author has left out."""
 
     keys: Collection[str]
@@ -114,7 +114,7 @@ class Unticked:
     """All rows of the report, whether left out or not."""
     volume_changes: Sequence[Event] = ()
     """The volume changes of the report's domains, whether left out or not."""
-    quotes: Mapping[DomainName, Collection[str]] = field(default_factory=dict)
+    unticked_mentions: Mapping[DomainName, Collection[str]] = field(default_factory=dict)
     """By rival: the texts that name the client, and that the author has not ticked."""
 
     def hides_event(self, event: Event) -> bool:
@@ -125,7 +125,7 @@ class Unticked:
 
     def filter_ads(self, connection: Connection, ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
         """Return the ads that reveal no offer, phrase or launch that is left out."""
-        ads = [stored for stored in ads if not self._shows_unticked_quote(stored)]
+        ads = [stored for stored in ads if not self._shows_unticked_mention(stored)]
         if not self.keys:
             return ads
 
@@ -178,7 +178,7 @@ class Unticked:
 
     @cached_property
     def _left_out_rows(self) -> dict[DomainName, list[ReportRow]]:
-        """Each rival's left-out rows: main (`listed`), collapsed (`further`), nested (`under`)."""
+        """Each rival's rows that are left out, including nested rows."""
         by_rival = {}
         for rival in self.changes:
             rows = []
@@ -193,19 +193,21 @@ class Unticked:
         # One checkbox unticks all of a rival's collapsed rows.
         return rival.collapsed_rows_key in self.keys and row in rival.collapsed_rows
 
-    def _shows_unticked_quote(self, stored: StoredAd) -> bool:
+    def _shows_unticked_mention(self, stored: StoredAd) -> bool:
         words = stored.content.words
         texts = filter(None, (words.headline, words.description, stored.content.picture_text))
         ad_text = ocr_key(" ".join(texts))
-        return any(ocr_key(quote) in ad_text for quote in self.quotes.get(stored.domain, ()))
+        return any(
+            ocr_key(quote) in ad_text for quote in self.unticked_mentions.get(stored.domain, ())
+        )
 
     def _shows_left_out_phrase(self, stored: StoredAd) -> bool:
-        """Return whether an ad has the new (`words`) or old (`was`) phrase of a left-out row."""
+        """Return whether an ad has the new or the old phrase of a left-out row."""
         words = stored.content.words
         ad_text = ocr_key(f"{words.headline or ''} {words.description or ''}")
         phrases = []
         for row in self._left_out_rows.get(stored.domain, ()):
-            if row.topics:
+            if row.topics:  # Only rows about changes of ad text have topics.
                 phrases += [row.subject, row.old_phrase]
         return any(ocr_key(phrase) in ad_text for phrase in phrases if phrase)
 
@@ -255,6 +257,7 @@ def _read_ids_of_launch(connection: Connection, launch: Event, ads: Sequence[Sto
     first_day, last_day = volume_change_dates(launch.kind, launch.day, launch.volume_change)
     start = start_of(first_day)
     end = start_of(last_day + DAY)
+    all_formats = format_codes(None)
     query = t"""
         SELECT DISTINCT content.*
         FROM ads
@@ -266,7 +269,7 @@ def _read_ids_of_launch(connection: Connection, launch: Event, ads: Sequence[Sto
             OFFSET 0  -- Forces look-ups by key.
         ) content
         WHERE domain = {launch.domain.name}
-            AND format = ANY(CAST({format_codes(None)} AS smallint[]))
+            AND format = ANY(CAST({all_formats} AS smallint[]))
             AND first_shown >= {start} AND first_shown < {end}
     """
     launched_content = run_sql(connection, query).all()

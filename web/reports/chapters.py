@@ -80,8 +80,8 @@ def _client_chapter(included: RivalRows) -> _Chapter:
 
 def _form_chapter(included: _Chapter, offered: RivalRows, *, is_group_ticked: bool) -> _Chapter:
     """Return the author's view of a chapter, in which unticked rows keep their positions."""
-    # `offered` has all rows: main (`listed`) and collapsed (`further`). Rows may share a key, and
-    # only the first gets form fields. A lone collapsed row is shown as a main row (`is_short`).
+    # `offered` has all rows, whether ticked or not. Rows may share a key, and only the first gets
+    # form fields. A lone collapsed row is shown as a main row (`is_short`).
     included_keys = {row.change.key for row in (*included.listed, *included.folded)}
     is_short = is_group_ticked and offered.more == len(offered.collapsed_rows) <= 1
     listed = [row for row in included.listed if is_mention(row.change)]

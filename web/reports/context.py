@@ -2,8 +2,7 @@
 
 The client, such as the owner of oak.example, reads what its rivals advertised in a period. A *row*
 is one piece of news about a rival, which the author can untick. A domain's *facts* are its counts
-of running ads, with a chart and sample ads. `report.all_changes` has every row that the author was
-offered, and `report.ticked_changes` only the rows that the report shows.
+of running ads, with a chart and sample ads.
 """
 
 import re
@@ -83,8 +82,9 @@ def _comparison_context(
 ) -> dict[str, object]:
     """Return the variables of the tables that compare the domains' figures and current offers."""
     client = report.options.client
-    # The client comes first. A domain with only an early count has a number, but no chart.
-    counted = sorted([*facts, *report.early_counts], key=lambda domain: domain != client)
+    # The client comes first. A domain whose first check is unfinished has a provisional count
+    # (`early_counts`), but no facts and no chart.
+    with_figures = sorted([*facts, *report.early_counts], key=lambda domain: domain != client)
     # A shop is a domain's current offers. Shops follow the order of the facts; others come last.
     domain_order = list(dict.fromkeys([client, *facts]))
     positions = {domain: position for position, domain in enumerate(domain_order)}
@@ -95,11 +95,11 @@ def _comparison_context(
             idle_dependencies[domain] = shown.idle_dependency
     return {
         "facts": facts,
-        "compared_facts": {domain: facts.get(domain) for domain in counted},
+        "compared_facts": {domain: facts.get(domain) for domain in with_figures},
         "early_figures": {
             domain: Uncharted(count) for domain, count in report.early_counts.items()
         },
-        "names_without_figures": _uncounted_names(report),
+        "names_without_figures": _names_without_figures(report),
         "shops": shops,
         "idle_dependencies": idle_dependencies,
         "key_of_figures": key_of_figures(report),
@@ -140,8 +140,12 @@ def _mixes_averages_with_daily_counts(
 
 
 def _key_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
-    """Return an ad's checkbox key. Duplicates share an unticked ad's, so one tick restores all."""
-    return report.repeats.get(key_of_ad(stored), key_of_ad(stored))
+    """Return the key of an ad's checkbox.
+
+    An ad that duplicates an unticked ad gets that ad's key, so that one tick brings back both.
+    """
+    own_key = key_of_ad(stored)
+    return report.repeats.get(own_key, own_key)
 
 
 def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
@@ -151,16 +155,17 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     """
     today = archive_day(report.made_at)
     axis = axis_of_report(report.options.period, today)
-    rivals_with_ending = set()
+    stopped_rivals = set()
     for rival in report.all_changes:
-        if any(_is_ending(row) for row in rival.main_rows):
-            rivals_with_ending.add(rival.domain)
+        if any(_reports_stop(row) for row in rival.main_rows):
+            stopped_rivals.add(rival.domain)
 
     shown_by_domain = {}
     for domain, facts in report.facts.items():
         shown = show_facts(facts, today, axis)
         # Mark only the period's events. Earlier marks get no label, and a client cannot open them.
         marks = [mark for mark in shown.chart.events if mark.day >= facts.period.first]
+        # These keys let a shared link drop "down from 40" or "none since May" if it proves false.
         fall_dependency = idle_dependency = ""
         if shown.direction < 0:
             fall_dependency = f"{FALL}:{domain.name}"
@@ -174,22 +179,23 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
             idle_dependency=idle_dependency,
         )
         # `explanation` follows the count. Omit it where a row reports the stop.
-        row_reports_stop = domain in rivals_with_ending and facts.is_idle
+        row_reports_stop = domain in stopped_rivals and facts.is_idle
         if row_reports_stop or not report.options.with_volume_changes:
             shown = replace(shown, explanation="")
         shown_by_domain[domain] = shown
     return shown_by_domain
 
 
-def _is_ending(row: ReportRow) -> bool:
+def _reports_stop(row: ReportRow) -> bool:
+    """Return whether a row says that a rival's ads stopped, or were removed by Google."""
     return row.is_takedown or row.label == NEWS[Kind.ADS_STOPPED].label
 
 
-def _uncounted_names(report: CompetitorReport) -> Sequence[str]:
+def _names_without_figures(report: CompetitorReport) -> Sequence[str]:
     """Return the names of the domains without facts, and how many more there are."""
     domains = (*report.compared, *report.unchecked_names)
-    counted = {*report.facts, *report.early_counts}
-    names = [domain.unicode for domain in domains if domain not in counted]
+    with_figures = {*report.facts, *report.early_counts}
+    names = [domain.unicode for domain in domains if domain not in with_figures]
     # `unchecked` counts all unchecked domains, but only some are named or have an early count.
     unnamed_count = report.unchecked - len({*report.unchecked_names, *report.early_counts})
     if unnamed_count:
@@ -207,16 +213,12 @@ def _caption(period: ReportPeriod, stored: StoredAd, until: date) -> str:
         return AD_KIND_LABELS[ad.format]
     first, last = archive_day(ad.first_shown), archive_day(ad.last_shown)
     is_running = last >= until - ARCHIVE_LAG
-    headline = sanitise_text(stored.content.words.headline, _MAX_QUOTE_LENGTH)
-    is_picture_ad = stored.content.picture and ad.format is not AdFormat.TEXT
-    name = AD_KIND_LABELS[ad.format]
-    if headline and is_picture_ad:
-        name = f"“{isolate_bidi(headline)}”"
+    name = _name_in_caption(stored)
     first_day = _short_day(period, first)
     if first.year == last.year:
         last_day = _short_day(period, last)
-    else:  # A period that spans two years makes the day show its year.
-        last_day = _short_day(ReportPeriod(first, last), last)
+    else:
+        last_day = _day_with_year(last)
 
     if stored.content.edited_at:
         edit_day = _short_day(period, archive_day(stored.content.edited_at))
@@ -233,10 +235,22 @@ def _caption(period: ReportPeriod, stored: StoredAd, until: date) -> str:
     return _("{}, {} to {}").format(name, first_day, last_day)
 
 
+def _name_in_caption(stored: StoredAd) -> str:
+    """Return the quoted headline of an image or video ad, or else the name of the ad's format."""
+    headline = sanitise_text(stored.content.words.headline, _MAX_QUOTE_LENGTH)
+    if headline and stored.content.picture and stored.ad.format is not AdFormat.TEXT:
+        return f"“{isolate_bidi(headline)}”"
+    return AD_KIND_LABELS[stored.ad.format]
+
+
 def _short_day(period: ReportPeriod, day: date) -> str:
     """Format a day as "3 May", adding the year unless the day and the whole period share one."""
     if day.year == period.first.year == period.last.year:
         return str(format_date(day, "d MMM", locale=LOCALE))
+    return _day_with_year(day)
+
+
+def _day_with_year(day: date) -> str:
     return str(format_date(day, "d MMM yy", locale=LOCALE))
 
 

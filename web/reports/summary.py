@@ -65,13 +65,20 @@ def _top_rows(report: CompetitorReport) -> list[_RivalRow]:
     """
     edits, first_day = report.options.edits, report.options.period.first
     rows = [(rival.domain, row) for rival in report.ticked_changes for row in rival.main_rows]
-    rows.sort(key=lambda pair: (not edits.is_lead(pair[1]), pair[1].rank))
+
+    def lead_then_most_important(rival_row: _RivalRow) -> tuple[bool, int]:
+        _domain, row = rival_row
+        return not edits.is_lead(row), row.rank
+
+    rows.sort(key=lead_then_most_important)
     top_rows: dict[tuple[DomainName, bool], _RivalRow] = {}
     for domain, row in rows:
+        # A row that belongs to another period too must not open this period's report.
         has_summary_sentence = row.sentence and not row.cannot_lead
         is_takedown_in_period = row.is_takedown and (row.day or date.min) >= first_day
         if has_summary_sentence or is_takedown_in_period or edits.is_lead(row):
-            top_rows.setdefault((domain, is_mention(row)), (domain, row))
+            slot = (domain, is_mention(row))  # Each rival has one for a change, one for a mention.
+            top_rows.setdefault(slot, (domain, row))
     return list(top_rows.values())
 
 

@@ -7,9 +7,10 @@ import pytest
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import day_in_words
+from ppcfetch.reports.claims import ReportedClaim
 from ppcfetch.reports.corrections import correct_page
 from ppcfetch.reports.stored_page import StoredPage
-from ppcfetch.reports.withdrawals import InvalidatedParts, ReportedClaim
+from ppcfetch.reports.withdrawals import InvalidatedParts
 from tests.contract.pages_rig import fetched
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key
 from tests.contract.web.test_mentions import sweep

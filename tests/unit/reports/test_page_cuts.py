@@ -4,9 +4,10 @@ from datetime import date
 
 import pytest
 
+from ppcfetch.reports.claims import ReportedClaim
 from ppcfetch.reports.corrections import correct_page
 from ppcfetch.reports.stored_page import StoredPage
-from ppcfetch.reports.withdrawals import InvalidatedParts, ReportedClaim
+from ppcfetch.reports.withdrawals import InvalidatedParts
 
 PAGE = """<body><div class="moves" data-rests-on="oak.example"><h3><bdi>Oak</bdi></h3>
 <div class="changes"><ul>
