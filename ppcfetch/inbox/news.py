@@ -2,13 +2,14 @@
 
 An *event* is one change in a domain's ads, and its *position* is its serial number. Events are
 *updates* (such as a price cut or a warning), *routine* (merely new ads) or *minor*. All selected
-events are ranked before pagination, so the most important appear on the first page.
+events are merged into *rows* and ranked before pagination, so the most important come first.
 """
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from math import ceil
+from typing import NamedTuple
 
 from sqlalchemy import Connection
 
@@ -32,7 +33,7 @@ from ppcfetch.news.queries.selection import read_last_position, skips_more_than
 
 _UNLISTED = (0, "")
 """The (ID, name) of the placeholder list for domains and brands that are in no list."""
-_EVENTS_PER_PAGE = 50
+_ROWS_PER_PAGE = 50
 """The page size if all news belongs to a single list."""
 _LISTS_PER_PAGE = 10
 # The limits for each list on a page with several lists.
@@ -50,13 +51,13 @@ class ListNews[Row: NewsRow]:
 
     list_id: int
     name: str
-    events: Sequence[Row]
+    rows: Sequence[Row]
     """The rows to show. Their details are loaded once the page has been chosen."""
-    more: Sequence[NewsRow] = ()
-    """The events that did not fit, and appear only on the list's own news page."""
-    biggest: int = 0
-    """How many leading `events` are among their domain's biggest. The page collapses the others."""
-    minor: int = 0
+    omitted_rows: Sequence[NewsRow] = ()
+    """The rows that did not fit, and appear only on the list's own news page."""
+    biggest_count: int = 0
+    """How many leading `rows` are among their domain's biggest. The page collapses the others."""
+    minor_count: int = 0
     """The number of the list's minor changes, across all pages."""
 
 
@@ -66,14 +67,13 @@ class InboxNews:
 
     position: int
     """The position that "Mark as read" stores. No news up to this position was missed."""
-    events: Sequence[NewsRow]
-    """The merged and ranked events of all pages."""
+    all_rows: Sequence[NewsRow]
+    """The ranked rows of all pages."""
     lists: Sequence[ListNews[DetailedRow]]
     """The lists on this page, ordered by their most important event."""
     pages: int
-    later: Sequence[NewsRow]
-    """The events on later pages."""
-    began: Sequence[Event]
+    rows_on_later_pages: Sequence[NewsRow]
+    tracking_starts: Sequence[Event]
     """The selected "tracking began" events. Less is known about a domain before that day."""
     opening: DetailedRow | None = None
     """The biggest change, with its details, for the page's opening sentence."""
@@ -85,6 +85,7 @@ class NewsSelection:
 
     span: EventFilter
     list_id: int | None = None
+    """The selected list's ID, 0 for the domains in no list, or None for all news."""
     page: int = 1
 
 
@@ -106,7 +107,7 @@ def limit_unread(
     if now - since <= _LONG_ABSENCE:
         return selection
     domains = _selected_domains(connection, user_id, followed, selection)
-    last_week = replace(selection.span, counted_from=archive_day(now) - RECENT_PERIOD)
+    last_week = replace(selection.span, skip_routine_before=archive_day(now) - RECENT_PERIOD)
     if skips_more_than(connection, domains, last_week, user_id, limit=_MAX_OLD_EVENTS):
         return replace(selection, span=last_week)
     return selection
@@ -141,15 +142,23 @@ def read_inbox_news(
     lists = []
     for (list_id, name), rows in rows_by_list.items():
         lists.append(_build_list_news(list_id, name, rows))
-    page_lists, later_events, page_count = _paginate(lists, selection.page)
+    if len(lists) == 1:
+        page = _page_of_one_list(lists[0], selection.page)
+    else:
+        page = _page_of_several_lists(lists, selection.page)
 
     # Only the rows on this page get their details.
-    detailed_rows = news.detailed(*(section.events for section in page_lists))
+    detailed_rows = news.detailed(*(section.rows for section in page.lists))
     detailed_lists = []
-    for section, details in zip(page_lists, detailed_rows, strict=True):
+    for section, details in zip(page.lists, detailed_rows, strict=True):
         detailed_lists.append(
             ListNews(
-                section.list_id, section.name, details, section.more, section.biggest, section.minor
+                section.list_id,
+                section.name,
+                details,
+                section.omitted_rows,
+                section.biggest_count,
+                section.minor_count,
             )
         )
 
@@ -158,12 +167,12 @@ def read_inbox_news(
         position = min(position, span.until)
     return InboxNews(
         position=position,
-        events=news.rows,
+        all_rows=news.rows,
         lists=detailed_lists,
-        pages=page_count,
-        later=later_events,
+        pages=page.page_count,
+        rows_on_later_pages=page.later_rows,
         opening=news.opening(news.rows),
-        began=sorted(
+        tracking_starts=sorted(
             news.tracking_starts, key=lambda event: (-event.day.toordinal(), event.domain.name)
         ),
     )
@@ -208,37 +217,38 @@ class _ListSorter:
 
 
 def _build_list_news(list_id: int, name: str, ranked: Sequence[NewsRow]) -> ListNews[NewsRow]:
-    """Order a list's events: each domain's biggest updates, other updates, then the remainder."""
+    """Order a list's rows: each domain's biggest updates, other updates, then the remainder."""
     biggest, smaller = split_biggest(ranked)
-    non_updates = [event for event in ranked if not is_update(event)]
-    minor = sum(map(is_minor, non_updates))
-    events = [*biggest, *smaller, *non_updates]
-    return ListNews(list_id, name, events, biggest=len(biggest), minor=minor)
+    non_updates = [row for row in ranked if not is_update(row)]
+    minor_count = sum(map(is_minor, non_updates))
+    rows = [*biggest, *smaller, *non_updates]
+    return ListNews(list_id, name, rows, biggest_count=len(biggest), minor_count=minor_count)
 
 
-def _paginate(
-    lists: Sequence[ListNews[NewsRow]], page: int
-) -> tuple[list[ListNews[NewsRow]], Sequence[NewsRow], int]:
-    """Return (the lists on this page, the events on later pages, the number of pages).
+class _Page(NamedTuple):
+    lists: list[ListNews[NewsRow]]
+    later_rows: Sequence[NewsRow]
+    page_count: int
 
-    A single list is paginated by event. Several lists are paginated by list, and each is truncated.
-    """
-    if len(lists) == 1:
-        events = lists[0].events
-        start, end = (page - 1) * _EVENTS_PER_PAGE, page * _EVENTS_PER_PAGE
-        biggest = max(0, lists[0].biggest - start)  # Without those that earlier pages have shown.
-        shown = [replace(lists[0], events=events[start:end], biggest=biggest)]
-        return shown, events[end:], ceil(len(events) / _EVENTS_PER_PAGE)
+
+def _page_of_one_list(news: ListNews[NewsRow], page: int) -> _Page:
+    start, end = (page - 1) * _ROWS_PER_PAGE, page * _ROWS_PER_PAGE
+    biggest_count = max(0, news.biggest_count - start)  # Without those on earlier pages.
+    shown = replace(news, rows=news.rows[start:end], biggest_count=biggest_count)
+    return _Page([shown], news.rows[end:], ceil(len(news.rows) / _ROWS_PER_PAGE))
+
+
+def _page_of_several_lists(lists: Sequence[ListNews[NewsRow]], page: int) -> _Page:
     start, end = (page - 1) * _LISTS_PER_PAGE, page * _LISTS_PER_PAGE
     shown = [_truncate(news) for news in lists[start:end]]
-    later = [event for news in lists[end:] for event in news.events]
-    return shown, later, ceil(len(lists) / _LISTS_PER_PAGE)
+    later_rows = [row for news in lists[end:] for row in news.rows]
+    return _Page(shown, later_rows, ceil(len(lists) / _LISTS_PER_PAGE))
 
 
 def _truncate(news: ListNews[NewsRow]) -> ListNews[NewsRow]:
-    """Put a list's excess events into `more`. The row limit is raised to reach the last warning."""
-    routine = [event for event in news.events if is_routine(event)]
-    rows = [event for event in news.events if not is_routine(event)]
+    """Move a list's excess rows to `omitted_rows`. The limit rises to reach the last warning."""
+    routine = [row for row in news.rows if is_routine(row)]
+    rows = [row for row in news.rows if not is_routine(row)]
     limit = _ROWS_PER_LIST
     for number, row in enumerate(rows, start=1):
         if is_warning(row):
@@ -246,7 +256,7 @@ def _truncate(news: ListNews[NewsRow]) -> ListNews[NewsRow]:
     limit = min(limit, _MAX_ROWS_WITH_WARNINGS)
     return replace(
         news,
-        biggest=min(limit, news.biggest),
-        events=[*rows[:limit], *routine[:_MAX_ROUTINE]],
-        more=[*rows[limit:], *routine[_MAX_ROUTINE:]],
+        biggest_count=min(limit, news.biggest_count),
+        rows=[*rows[:limit], *routine[:_MAX_ROUTINE]],
+        omitted_rows=[*rows[limit:], *routine[_MAX_ROUTINE:]],
     )

@@ -58,15 +58,17 @@ def read_pending_decisions(
     # Each item of `suspects` is the findings about one company, which all have that company's ID.
     suspect_ids = [findings[0].company for findings in suspects]
 
+    # One query counts the third parties, picks the most urgent, and finds missing summaries. It is
+    # repeated only if there are any.
     third_parties = _select_third_parties(connection, user_id, suspect_ids, max_rows)
     if third_parties.domains_without_summary:
         # The result is incomplete. Compute the missing summaries, and ask again with their help.
-        computed = []
+        computed_pairs = []
         for summary in summarise(connection, third_parties.domains_without_summary):
             for advertiser_id in summary.strangers:
-                computed.append((summary.domain, advertiser_id))
+                computed_pairs.append((summary.domain, advertiser_id))
         third_parties = _select_third_parties(
-            connection, user_id, suspect_ids, max_rows, computed=computed
+            connection, user_id, suspect_ids, max_rows, computed_pairs=computed_pairs
         )
 
     third_party_rows = _read_third_party_rows(connection, user_id, dict(third_parties.most_urgent))
@@ -90,7 +92,8 @@ def _read_third_party_rows(
 
     rows = []
     for row in group_by_advertiser(read_advertisers_by_key(connection, keys, user_id)):
-        domain_count = len(domains_by_advertiser[row.company.name])
+        advertiser_id = row.company.name  # For an advertiser, the `name` is its ID.
+        domain_count = len(domains_by_advertiser[advertiser_id])
         rows.append(replace(row, more=max(0, domain_count - MAX_QUESTIONS)))
     return rows
 
@@ -101,18 +104,18 @@ def _select_third_parties(
     suspect_ids: list[str],
     max_rows: int,
     *,
-    computed: Sequence[tuple[str, str]] = (),
+    computed_pairs: Sequence[tuple[str, str]] = (),
 ) -> Row[Any]:
     """Return one row about the third parties that the user has not classified.
 
-    `computed` has the (domain, advertiser ID) pairs of summaries that were missing. The row has:
+    `computed_pairs` has each (domain, advertiser ID) of summaries that were missing. The row has:
 
     - `most_urgent`: up to `max_rows` pairs of an advertiser's ID and its unreviewed domains.
     - `non_suspect_count`: the number of all third parties, except those in `suspect_ids`.
     - `domains_without_summary`: the next domains for which the caller must compute a summary.
     """
-    computed_domains = [domain for domain, _advertiser in computed]
-    computed_advertisers = [advertiser for _domain, advertiser in computed]
+    computed_domains = [domain for domain, _advertiser in computed_pairs]
+    computed_advertisers = [advertiser for _domain, advertiser in computed_pairs]
     shown_suspects = suspect_ids[:max_rows]
     third_parties_query = t"""
         WITH clients AS MATERIALIZED ({_client_summaries_sql(user_id)}),
@@ -142,7 +145,8 @@ def _select_third_parties(
                     SELECT domain FROM clients WHERE lacks_summary
                     ORDER BY domain LIMIT {SUMMARY_BATCH_SIZE:literal}
                 )
-                -- Partly checked domains never get a stored summary, so the limit exempts them.
+                -- A partly checked domain never gets a stored summary. If it counted towards the
+                -- limit, it would take the same place every time.
                 UNION SELECT domain FROM clients WHERE partly_read_at IS NOT NULL
             ) AS domains_without_summary,
             (SELECT count(*) FROM third_parties WHERE NOT is_suspect) AS non_suspect_count,
@@ -150,6 +154,7 @@ def _select_third_parties(
                 SELECT jsonb_build_array(advertiser_id, domains)
                 FROM third_parties
                 WHERE NOT is_suspect OR advertiser_id = ANY(CAST({shown_suspects} AS text[]))
+                -- An account with most of a domain's ads is probably the owner's, so it can wait.
                 ORDER BY is_suspect DESC, has_at_most_half_of_ads DESC,
                     latest_start DESC NULLS LAST, advertiser_id
                 LIMIT {max_rows}

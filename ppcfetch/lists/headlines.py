@@ -66,9 +66,10 @@ def _read_candidates(
 ) -> Sequence[Event]:
     """Return the recent events that could be headlines, given the day of each domain's check."""
     earliest = min(checked_on.values(), default=archive_today())
-    # General news, such as a new advertiser. `warned_from` is the first day, but older ads count
-    # too if they were found since then and their advertiser is marked as "somebody else".
-    news_filter = EventFilter(warned_from=earliest - MAX_HEADLINE_AGE, with_copy_change=False)
+    # General news, such as a new advertiser.
+    news_filter = EventFilter(
+        first_day_except_warnings=earliest - MAX_HEADLINE_AGE, with_copy_change=False
+    )
     events = read_events(
         connection,
         checked_on,

@@ -94,7 +94,10 @@ class Event:
     is_by_owner: bool = True
     """Whether the change came from an account that advertises for the domain's owner."""
     payer: str = ""
-    """The name of the account that made a copy change for the owner, unless the names match."""
+    """The name of an agency or other account that made a copy change for the owner.
+
+    It is empty if the account is the owner's own, or is named after the domain.
+    """
     may_be_reseller: bool = False
     """Whether it is only a guess that the `payer` works for the owner."""
 
@@ -192,6 +195,9 @@ class NewsRow(Event):
 
     The inherited fields are those of the leading event, except that merging adjusts a few, such as
     `ads` and `known_at`, to cover the whole row. An event without relatives is a row by itself.
+
+    A row holds other events in three ways: side by side (`parts`), one after another (`steps`), and
+    in a list beneath its sentence (`nested_rows`).
     """
 
     parts: Sequence[NewsRow] = ()
@@ -211,10 +217,15 @@ class NewsRow(Event):
     """The day on which a stop ended. `merge` knows it only if the return is among its events."""
 
     @property
+    def parts_or_self(self) -> Sequence[NewsRow]:
+        """The row's `parts`, or just the row if it has absorbed no other."""
+        return self.parts or [self]
+
+    @property
     def single_events(self) -> list[NewsRow]:
         """The single events that the row's sentence covers: all `steps` of all `parts`."""
         events: list[NewsRow] = []
-        for part in self.parts or [self]:
+        for part in self.parts_or_self:
             events += part.steps or [part]
         return events
 
@@ -231,18 +242,18 @@ class NewsRow(Event):
     @property
     def count(self) -> int:
         """The number of the row's parts, including those that were not loaded; at least 1."""
-        return sum(1 + part.unloaded_price_changes for part in self.parts or [self])
+        return sum(1 + part.unloaded_price_changes for part in self.parts_or_self)
 
     @property
     @override
     def new_ads(self) -> int:
         """How many new ads the row's parts report together."""
-        return sum(part.ads for part in self.parts or [self] if part.kind is Kind.NEW_ADS)
+        return sum(part.ads for part in self.parts_or_self if part.kind is Kind.NEW_ADS)
 
     @property
     def ad_keys(self) -> Iterator[tuple[str, str]]:
         """The (advertiser ID, creative ID) of each ad that the row names."""
-        for part in self.parts or [self]:
+        for part in self.parts_or_self:
             for creative_id in part.creative_ids:
                 yield part.advertiser_id or "", creative_id
 

@@ -4,9 +4,11 @@ For example, a user wants news "at once", and a check has just found new ads for
 domains. The facts say that there is something to report, but that the ads' text is still being
 read. `due_rule` then waits a little, so that the e-mail can quote the ads.
 
-The package's docstring explains the columns `rhythm`, `told_position` and `told_until`. Two more
-columns of `subscriptions` matter here:
+These columns of `subscriptions` say what the user has had so far:
 
+- `rhythm` is the chosen frequency, such as "at once". `next_at` is when a notification may be due.
+- `told_position` is the serial number of the last event reported, and `told_notice` that of the
+  last notice about a watch. `told_until` is the time up to which news has been reported.
 - `chosen_at` is when the user last chose another domain list for the subscription.
 - `held_events` has the IDs of the events that were deferred to a later notification.
 """
@@ -30,7 +32,7 @@ def read_candidates(connection: Connection) -> Sequence[Candidate]:
     """Return the subscriptions that have reached `next_at` and have no job. They are not locked."""
     candidates = t"""
         SELECT subscriptions.id,
-            -- PostgreSQL changes `xmin` whenever the row is updated.
+            -- PostgreSQL changes `xmin` with every update, so `due` can see if the row has changed.
             subscriptions.id || '/' || subscriptions.xmin AS version,
             clock.now,
             (SELECT last_position()) AS last_position,
@@ -45,7 +47,10 @@ def read_candidates(connection: Connection) -> Sequence[Candidate]:
                     AND watch_notices.position > subscriptions.told_notice
                     -- Skip cost increases and resolved problems that predate the subscription.
                     AND (kind <> 'cost' OR watch_notices.since > subscriptions.created_at)
-                    AND (watch_notices.ended_at < subscriptions.created_at) IS NOT true
+                    AND (
+                        watch_notices.ended_at IS NULL
+                        OR watch_notices.ended_at >= subscriptions.created_at
+                    )
                     AND (subscriptions.list_id IS NULL OR watch_notices.domain IN (
                         SELECT domain
                         FROM ({visible_list_entries_sql(t"subscriptions.user_id")}) listed
@@ -56,7 +61,8 @@ def read_candidates(connection: Connection) -> Sequence[Candidate]:
         JOIN users ON users.id = subscriptions.user_id,
         clock_timestamp() AS clock (now)
         WHERE next_at <= clock.now
-            -- Disabled users are sent nothing. They are included only to skip their quiet days.
+            -- A disabled user is sent nothing, but `due` still advances `told_until` after a day
+            -- without news; see `due_rule.is_quiet`.
             AND (
                 users.disabled_at IS NULL
                 OR (rhythm = 'at once' AND told_until < clock.now - CAST({QUIET_AFTER} AS interval))
@@ -66,8 +72,8 @@ def read_candidates(connection: Connection) -> Sequence[Candidate]:
                 WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
                     AND state IN ('queued', 'running')
             )
-            -- Nobody is due while ad texts that were queued before an upgrade are still being
-            -- stored, because their events get earlier positions.
+            -- Nobody is due while ad texts that an earlier release queued (`is_inherited`) are
+            -- still being stored, because their events get earlier positions.
             AND NOT EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)
     """
     return [Candidate(**row) for row in run_sql(connection, candidates).mappings()]
@@ -78,37 +84,41 @@ def read_due_facts(connection: Connection, ids: Sequence[int]) -> Mapping[int, S
     if not ids:
         return {}
     followed_domains = followed_domains_sql(t"subscriptions.user_id", t"subscriptions.list_id")
+    last_check = _last_check_sql(t"followed.domain", t"followed.since")
     # The joins give one row per subscription and domain, which are summed up per subscription.
     facts_per_subscription = t"""
         SELECT subscriptions.id,
             count(followed.domain) > 0 AS has_domains,
-            count(*) FILTER (WHERE checks.is_unreported) > 0 AS has_unreported_changes,
-            count(*) FILTER (WHERE checks.is_unreported AND reading.is_running) > 0
+            count(*) FILTER (WHERE last_check.is_unreported) > 0 AS has_unreported_changes,
+            count(*) FILTER (WHERE last_check.is_unreported AND ad_texts.is_being_read) > 0
                 AS is_being_read,
-            min(checks.attempt_ended_at) FILTER (WHERE checks.is_unreported) AS first_check_at,
-            max(checks.attempt_ended_at) FILTER (WHERE checks.is_unreported) AS last_check_at,
+            min(last_check.attempt_ended_at) FILTER (WHERE last_check.is_unreported)
+                AS first_check_at,
+            max(last_check.attempt_ended_at) FILTER (WHERE last_check.is_unreported)
+                AS last_check_at,
             subscriptions.rhythm = 'at once'
                 -- A list that is no longer shared has no domains, and reports no alerts either.
                 AND (subscriptions.list_id IS NULL OR count(followed.domain) > 0)
                 AND {_has_unreported_findings()} AS has_findings,
-            count(*) FILTER (WHERE checking.is_running) > 0 AS has_running_checks,
+            count(*) FILTER (WHERE digest.may_wait) > 0 AS has_running_checks,
             count(*) FILTER (
-                WHERE (checks.checked_at > subscriptions.told_until) IS NOT true
-                    AND checking.is_running
+                -- The domain has had no complete check since the last notification, or none at all.
+                WHERE (last_check.checked_at > subscriptions.told_until) IS NOT true
+                    AND digest.may_wait
             ) > 0 AS would_miss_checks,
             count(*) FILTER (WHERE {_awaits_new_rules(t"followed.domain")}) > 0 AS awaits_new_rules
         FROM subscriptions
         LEFT JOIN LATERAL ({followed_domains}) followed ON true
-        LEFT JOIN LATERAL ({_latest_checks(t"followed.domain", t"followed.since")}) checks ON true
-        CROSS JOIN LATERAL (SELECT {_is_being_read(t"followed.domain")} AS is_running) reading
+        LEFT JOIN LATERAL ({last_check}) last_check ON true
+        CROSS JOIN LATERAL (SELECT {_is_being_read(t"followed.domain")} AS is_being_read) ad_texts
         CROSS JOIN LATERAL (
             -- A daily or weekly notification may wait for an active check. It may also wait while
             -- the ads are read after a check that ended when the notification was already due.
             SELECT subscriptions.rhythm <> 'at once' AND (
                 EXISTS (SELECT FROM fetches WHERE domain = followed.domain AND state = 'active')
-                OR (checks.check_ended_at > subscriptions.next_at AND reading.is_running)
-            ) AS is_running
-        ) checking
+                OR (last_check.check_ended_at > subscriptions.next_at AND ad_texts.is_being_read)
+            ) AS may_wait
+        ) digest
         WHERE subscriptions.id = ANY({ids})
         GROUP BY subscriptions.id
     """
@@ -123,12 +133,11 @@ def read_due_facts(connection: Connection, ids: Sequence[int]) -> Mapping[int, S
 # The functions below return parts of that statement, and may refer to its row of `subscriptions`.
 
 
-def _latest_checks(domain: Template, followed_since: Template) -> Template:
+def _last_check_sql(domain: Template, followed_since: Template) -> Template:
     """Return a query of one row: when a domain's checks ended, and whether it has news to report.
 
-    `checked_at` is the time that the last complete check describes, and `check_ended_at` is when
-    that check ended. They differ if the check was delayed. `attempt_ended_at` is when the last
-    check ended, even if it failed.
+    Suppose that Monday's complete check was delayed and ended on Tuesday, and Wednesday's failed.
+    Then `checked_at` is Monday, `check_ended_at` is Tuesday, and `attempt_ended_at` is Wednesday.
     """
     return t"""
         SELECT checked_at, check_ended_at, attempt_ended_at,
@@ -175,7 +184,8 @@ def _latest_checks(domain: Template, followed_since: Template) -> Template:
             FROM domains
             LEFT JOIN LATERAL (
                 SELECT finished_at FROM fetches
-                WHERE fetches.id = domains.complete_fetch_id AND as_of IS NOT NULL
+                WHERE fetches.id = domains.complete_fetch_id
+                    AND as_of IS NOT NULL  -- Only a delayed check has this earlier time.
             ) delayed_check ON true
             WHERE domains.domain = {domain}
             OFFSET 0  -- Stops the planner from scanning all domains for each subscription.

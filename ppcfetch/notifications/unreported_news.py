@@ -56,10 +56,7 @@ def read_unreported_news(
         connection,
         AllEvents(followed.with_events, period.event_filter, skipped_until=followed.muted_until),
         user_id,
-        extra_events=[
-            *deferred_before,
-            *brand_events,
-        ],  # These are merged and ranked with the others.
+        extra_events=[*deferred_before, *brand_events],
         prepare_events=partial(_prepare_for_merging, connection, subscription),
     )
     rows = news.rows
@@ -129,7 +126,8 @@ def _defer(
     current_rows = []
     for row in rows:
         if row.id in arrival_ids:
-            # A row that is marked as known ranks as minor, so the notification only counts it.
+            # Marking the row as known makes it minor, so the notification only counts it. Its parts
+            # are dropped, because a row is minor only if they are all known too.
             current_rows.append(replace(row, is_known_to_viewer=True, parts=()))
         else:
             current_rows.append(row)
@@ -143,10 +141,10 @@ def _reported_ids(rows: Sequence[NewsRow]) -> set[int]:
     """Return the IDs of the events that the rows report."""
     all_rows = list(rows)
     for row in rows:
-        all_rows += row.nested_rows  # The rows listed beneath it, such as a launch's new offers.
+        all_rows += row.nested_rows
     reported_ids = set()
     for row in all_rows:
-        for event in row.single_events:  # The events that were merged into the row.
+        for event in row.single_events:
             # Text that was seen on only one day is merely counted, so it is still to be reported.
             if not event.is_single_day:
                 reported_ids.add(event.id)

@@ -92,24 +92,26 @@ def build_news_section(
     else:
         title = _("What was new")
     counted_from = None
-    if selection.span.counted_from:
-        counted_from = name_day(selection.span.counted_from, today)
+    if selection.span.skip_routine_before:
+        counted_from = name_day(selection.span.skip_routine_before, today)
 
     is_all_lists = selection.list_id is None
-    has_something_to_mark = bool(news.events or news.began or selection.span.counted_from)
+    has_something_to_mark = bool(
+        news.all_rows or news.tracking_starts or selection.span.skip_routine_before
+    )
     newly_tracked = {}
-    events_by_day = group_events(news.began[:MAX_NEWLY_TRACKED], lambda event: event.day)
+    events_by_day = group_events(news.tracking_starts[:MAX_NEWLY_TRACKED], lambda event: event.day)
     for day, events in events_by_day.items():
         newly_tracked[since_tracking_began(day, today)] = events
     return NewsSection(
         title=title,
-        opening=opening_sentence(news.opening, news.events),
-        update_count=sum(is_update(event) for event in news.events),
-        new_ads=count_new_ads(news.events, followed.count if is_all_lists else None),
+        opening=opening_sentence(news.opening, news.all_rows),
+        update_count=sum(is_update(event) for event in news.all_rows),
+        new_ads=count_new_ads(news.all_rows, followed.count if is_all_lists else None),
         counted_from=counted_from,
         can_mark_read=is_unread_selected(selection) and is_all_lists and has_something_to_mark,
         newly_tracked=newly_tracked,
-        more_newly_tracked=len(news.began[MAX_NEWLY_TRACKED:]),
+        more_newly_tracked=len(news.tracking_starts[MAX_NEWLY_TRACKED:]),
         outdated=_domains_to_check(followed),
         url_args=_url_args(news, selection),
     )

@@ -112,7 +112,7 @@ def show() -> str:
     # One query reads the display name of every domain that the sections mention.
     mentioned_domains = [
         *paused,
-        *(event.domain for event in news.began[:MAX_NEWLY_TRACKED]),
+        *(event.domain for event in news.tracking_starts[:MAX_NEWLY_TRACKED]),
         *(failure.domain for failure in followed.failures),
         *watch_domains,
         *awaiting_agreement,

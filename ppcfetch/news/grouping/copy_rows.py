@@ -33,18 +33,25 @@ def fold_wordings(events: Sequence[NewsRow]) -> Iterator[NewsRow]:
             key = _same_change_key(event, event.copy_change, change_ids)
             groups[event.domain.name, event.is_by_owner, key].append(event)
     for group in groups.values():
-        yield _as_one_row(group) if len(group) > 1 else group[0]
+        if len(group) > 1:
+            yield _as_one_row(group)
+        else:
+            yield group[0]
 
 
 def _same_change_key(event: NewsRow, change: CopyChange, change_ids: Mapping[int, int]) -> Hashable:
-    """Return a key that is equal for all wordings of one change."""
+    """Return a key that is equal for all wordings of one change.
+
+    Each of the three cases has a key of its own shape, so they never match each other.
+    """
     for step in event.steps or (event,):
-        if step.id in change_ids:  # An amount has changed.
+        if step.id in change_ids:  # An amount has changed, as from $80 to $60.
             return change_ids[step.id]
-    if event.away_since:  # Phrases that have ended belong together if they have the same last day.
+    # Phrases that have ended belong together if they were last shown on the same day.
+    if event.away_since:
         return change.kind, event.away_since
-    # Otherwise the phrases must be similar or have the same terms. If they have ended since, they
-    # must have the same last day too.
+    # New phrases must follow one pattern (`family`) or offer the same terms (`topic`). If they have
+    # ended since, they must have the same last day too.
     similar_phrases = change.family or change.topic
     return similar_phrases, change.old_topic, event.latest.away_since
 
@@ -94,7 +101,8 @@ def fold_earlier_phrases(events: Iterable[NewsRow]) -> Iterator[NewsRow]:
         if example is None or len(phrases) < MIN_GROUP_SIZE:
             yield from phrases
             continue
-        # An ending is dated a week after its last showing, when no ad may have been running.
+        # Date the row on a day when one of the phrases was shown. An ending's own `day` is a week
+        # after its last showing (`away_since`), and the domain may have had no ads then.
         last_day = max(event.away_since or event.day for event in phrases)
         yield replace(
             parts[0],
@@ -153,16 +161,21 @@ def _is_spread(event: Event) -> bool:
     return event.copy_change is not None and event.copy_change.kind is CopyChangeKind.OFFER_SPREAD
 
 
-def _as_one_row(members: Sequence[NewsRow]) -> NewsRow:
+def _as_one_row(events: Sequence[NewsRow]) -> NewsRow:
     """Merge copy changes into a row that is led by the biggest, counting each ad once."""
-    parts = biggest_first(members)
-    named_ads = {key for part in parts for key in part.ad_keys}
-    # An event stores only its first ad IDs. Assume that events with equal IDs share the others too.
-    unnamed_ads: dict[Hashable, int] = {}
+    parts = biggest_first(events)
+    known_at = max(part.known_at for part in parts)
+    return replace(parts[0], parts=parts, ads=_count_distinct_ads(parts), known_at=known_at)
+
+
+def _count_distinct_ads(parts: Sequence[NewsRow]) -> int:
+    """Estimate the ads of several events, each of which stores the IDs of only its first ads."""
+    ads_with_id = {key for part in parts for key in part.ad_keys}
+    # If two events store the same IDs, assume that their other ads are the same too.
+    counts_without_id: dict[Hashable, int] = {}
     for part in parts:
         if part.creative_ids:
-            unnamed_ads[tuple(part.creative_ids)] = part.ads - len(part.creative_ids)
+            counts_without_id[tuple(part.creative_ids)] = part.ads - len(part.creative_ids)
         else:
-            unnamed_ads[part.id] = part.ads
-    ads = len(named_ads) + sum(unnamed_ads.values())
-    return replace(parts[0], parts=parts, ads=ads, known_at=max(part.known_at for part in parts))
+            counts_without_id[part.id] = part.ads
+    return len(ads_with_id) + sum(counts_without_id.values())

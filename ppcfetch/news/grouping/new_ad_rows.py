@@ -32,11 +32,12 @@ def fold_new_ads(
             other_events.append(event)
 
     ads_by_arrival = defaultdict[tuple[str, str | None], list[NewsRow]](list)
+    # By (domain, advertiser ID), with None for the row that a domain's ordinary advertisers share.
     ads_by_row = defaultdict[tuple[str, str | None], list[NewsRow]](list)
     for event in new_ad_events:
         key = event.domain.name, event.advertiser_id
         arrival = latest_arrivals.get(key)
-        if arrival and _joins_arrival(arrival, event, is_warning=is_warning(arrival)):
+        if arrival and _joins_arrival(arrival, event, arrival_warns=is_warning(arrival)):
             ads_by_arrival[key].append(event)
         elif is_warning(event):  # Each such advertiser gets a row.
             ads_by_row[key].append(event)
@@ -48,12 +49,13 @@ def fold_new_ads(
     return rows, other_events
 
 
-def _joins_arrival(arrival: Event, new_ads: Event, *, is_warning: bool) -> bool:
+def _joins_arrival(arrival: Event, new_ads: Event, *, arrival_warns: bool) -> bool:
     """Return whether new ads belong in the row of their advertiser's arrival."""
     if _is_counted_in(arrival, new_ads):
         return True
     # Later ads join only if the arrival is a warning, or is an unreviewed advertiser at a client.
-    needs_attention = is_warning or (arrival.concerns_client and not arrival.is_backfilled)
+    needs_attention = arrival_warns or (arrival.concerns_client and not arrival.is_backfilled)
+    # An ad is later if it started later, or if only a later check (with a higher ID) found it.
     are_later = new_ads.day >= arrival.day or new_ads.check_id > arrival.check_id
     return needs_attention and are_later
 
@@ -82,8 +84,8 @@ def _arrival_row(arrival: NewsRow, new_ad_events: Sequence[NewsRow]) -> NewsRow:
         arrival,
         parts=parts,
         known_at=max(part.known_at for part in parts),
-        # The stored number has only active ads, so it is 0 if the advertiser has already left
-        # again. Count at least the first day's ads, which every period with the arrival includes.
+        # `arrival.ads` counts only ads that were still active, and is 0 if the advertiser had
+        # already left. The first day's ads are a minimum that does not depend on the period.
         ads=max(arrival.ads, first_day_ads),
         later_ads=later_ads,
     )

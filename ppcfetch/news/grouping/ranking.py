@@ -4,10 +4,11 @@ Suppose that a known impostor starts new ads for a user's client, one rival cuts
 quarter, and another takes a cent off. The inbox shows the impostor first, because that is a
 *warning*. The cut is an *update*, and comes next. The cent is *minor*, and is only counted.
 
-Rows are ordered by `Weight`, where *lower* is more urgent, and then by *impact*, a change's size
-times the fraction of ads affected. The order depends on the viewer, who follows a domain as a
-client or as a rival, and whose *verdict* says whether an advertiser is the domain's own account, a
-partner or "somebody else".
+Rows are ordered by `Weight`, where *lower* is more urgent: warnings (up to `TAKEDOWN`), then news
+of advertisers, then changes (from `CHANGED`), then minor and routine news (from `OTHER`). Changes
+are ordered by *impact*, their size times the fraction of ads affected. The order depends on the
+viewer, who follows a domain as a client or as a rival, and whose *verdict* says whether an
+advertiser is the domain's own account, a partner or "somebody else".
 
 An *arrival* is an advertiser becoming active; it has `away_since` if the advertiser was active
 before. A *takedown* is the removal of almost all ads from Google's archive. A row keeps the events
@@ -53,6 +54,7 @@ def weigh(event: Event) -> Weight:
     if event.verdict is WARNING_VERDICT and event.kind in _ADVERTISING_KINDS:
         return Weight.SOMEBODY_ELSE
     # A row that has absorbed a brand alert's finding is as urgent as that finding.
+    # `_fold_findings` makes the finding the last part.
     if isinstance(event, NewsRow) and event.parts and event.parts[-1].finding:
         return weigh(event.parts[-1])
     if is_minor(event):
@@ -132,7 +134,8 @@ def with_clients(events: Iterable[Event], rivals: Collection[DomainName]) -> lis
     marked = []
     for event in events:
         if event.domain in rivals and event.kind is not Kind.BRAND:
-            if event.news_kind.weight in {Weight.OTHER, Weight.ROUTINE}:
+            is_minor_kind = event.news_kind.weight in {Weight.OTHER, Weight.ROUTINE}
+            if is_minor_kind:
                 marked.append(event)
             else:
                 marked.append(replace(event, is_at_rival=True))
@@ -206,6 +209,8 @@ def merge(events: Iterable[Event], *, folds_changes: bool = True) -> list[NewsRo
     Call this only once, and before `details.with_details`, as `read_ranked_news` does.
     """
     rows = [as_row(event) for event in events]
+
+    # First the events that would repeat or contradict each other, even in a history.
     rows = fold_corrections(rows)
     rows = fold_returns(rows)
     if folds_changes:
@@ -217,6 +222,7 @@ def merge(events: Iterable[Event], *, folds_changes: bool = True) -> list[NewsRo
         rows = [row for row in rows if row.copy_change or not _is_hidden(row)]
         return rank(rows + new_ad_rows)
 
+    # Stops and wordings come before nesting, which puts whole rows beneath whole rows.
     rows = fold_stops(rows)
     rows = list(fold_wordings(rows))
     # Only the copy changes that are not listed beneath a volume change may go into a summary.
@@ -231,7 +237,7 @@ def _is_hidden(row: NewsRow) -> bool:
     """Return whether the whole row is hidden, such as an offer's end that a stop implies."""
     if row.steps:
         return False
-    return all(part.is_hidden for part in row.parts or [row])
+    return all(part.is_hidden for part in row.parts_or_self)
 
 
 def _fold_takedown_ends(events: Iterable[NewsRow]) -> list[NewsRow]:
@@ -281,9 +287,9 @@ def _fold_findings(rows: Sequence[NewsRow]) -> Sequence[NewsRow]:
         advertises = row.kind is Kind.ADVERTISER_ACTIVE or warns_of_new_ads
         key = row.domain, row.advertiser_id or ""
         if advertises and key in finding_indexes:
-            finding_row = remaining.pop(finding_indexes.pop(key))
-            own_parts = row.parts or [row]
-            remaining[index] = replace(row, parts=[*own_parts, finding_row])
+            finding_index = finding_indexes.pop(key)  # A finding joins only one row.
+            finding_row = remaining.pop(finding_index)
+            remaining[index] = replace(row, parts=[*row.parts_or_self, finding_row])
     return list(remaining.values())
 
 

@@ -79,7 +79,8 @@ def _split_into_stories(steps: list[NewsRow]) -> list[list[NewsRow]]:
     def affect_different_wordings(first: NewsRow, second: NewsRow) -> bool:
         if first.id not in change_ids or second.id not in change_ids:
             return False
-        return wordings_by_change[change_ids[first.id]] != wordings_by_change[change_ids[second.id]]
+        first_change, second_change = change_ids[first.id], change_ids[second.id]
+        return wordings_by_change[first_change] != wordings_by_change[second_change]
 
     stories = []
     for chain in chain_copy_changes(steps):

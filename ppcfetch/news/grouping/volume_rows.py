@@ -2,8 +2,8 @@
 
 When a shop launches 25 ads, we detect a launch, a new advertiser and three new offers. Users should
 see one row, the launch, with the offers listed beneath it. Each function that `ranking.merge` calls
-applies one such rule. Events that share a row's sentence become its `parts`, and those that are
-listed beneath it go into `nested_rows`.
+applies one such rule. Events that share a row's sentence become its `parts`, and the offers that
+are listed beneath it become its `nested_rows`.
 
 A *stop* is the end of all of a domain's ads, and a *return* is their resumption. A *takedown* is
 the removal of almost all of them from Google's archive. An *arrival* is an advertiser becoming
@@ -83,7 +83,8 @@ def without_launching_accounts(events: list[NewsRow]) -> list[NewsRow]:
     """Drop the "new advertiser" event of an account that launched a rival's first ads."""
     launchers = set()
     for event in events:
-        if event.volume_change and event.is_by_owner and not event.volume_change.before:
+        had_no_ads_before = event.volume_change is not None and not event.volume_change.before
+        if had_no_ads_before and event.is_by_owner:
             launchers.add((event.domain, event.advertiser_id))
     if not launchers:
         return events
@@ -99,14 +100,8 @@ def without_launching_accounts(events: list[NewsRow]) -> list[NewsRow]:
 def fold_third_party_launches(rows: Sequence[NewsRow]) -> list[NewsRow]:
     """Merge a third party's earliest launch or return with the row of its arrival or warning."""
     # Rows are identified by their index, because a merged row keeps the place of its leading row.
-    earliest_launches: dict[tuple[DomainName, str | None], int] = {}
-    for index, row in enumerate(rows):
-        if is_third_party_volume_change(row) and row.kind not in FALL_KINDS:
-            key = row.domain, row.advertiser_id
-            if key not in earliest_launches or row.day <= rows[earliest_launches[key]].day:
-                earliest_launches[key] = index
-
-    remaining = dict(enumerate(rows))
+    earliest_launches = _index_earliest_third_party_launches(rows)
+    rows_by_index = dict(enumerate(rows))
     for index, row in enumerate(rows):
         launch_index = earliest_launches.get((row.domain, row.advertiser_id))
         if launch_index is None or not _reports_same_ads(rows[launch_index], row):
@@ -115,14 +110,29 @@ def fold_third_party_launches(rows: Sequence[NewsRow]) -> list[NewsRow]:
         del earliest_launches[row.domain, row.advertiser_id]
         # At a rival, the launch is the news. Elsewhere, the viewer must review the new advertiser.
         if row.is_at_rival and not _is_warning(row):
-            remaining[launch_index] = _absorb(launch, remaining.pop(index))
+            rows_by_index[launch_index] = _absorb(launch, row)
+            del rows_by_index[index]
         else:
-            remaining[index] = _absorb(row, remaining.pop(launch_index))
-    return list(remaining.values())
+            rows_by_index[index] = _absorb(row, launch)
+            del rows_by_index[launch_index]
+    return list(rows_by_index.values())
+
+
+def _index_earliest_third_party_launches(
+    rows: Sequence[NewsRow],
+) -> dict[tuple[DomainName, str | None], int]:
+    """Return the index of each third party's earliest launch or return, by (domain, advertiser)."""
+    indexes: dict[tuple[DomainName, str | None], int] = {}
+    for index, row in enumerate(rows):
+        if is_third_party_volume_change(row) and row.kind not in FALL_KINDS:
+            key = row.domain, row.advertiser_id
+            if key not in indexes or row.day <= rows[indexes[key]].day:
+                indexes[key] = index
+    return indexes
 
 
 def _absorb(leading_row: NewsRow, other_row: NewsRow) -> NewsRow:
-    own_parts = leading_row.parts or [leading_row]
+    own_parts = leading_row.parts_or_self
     return replace(leading_row, parts=[*own_parts, *other_row.single_events])
 
 
@@ -158,7 +168,7 @@ def nest_copy_changes(rows: Sequence[NewsRow]) -> list[NewsRow]:
     for row in rows:
         if row.copy_change:
             continue
-        for part in row.parts or [row]:
+        for part in row.parts_or_self:
             window = nesting_window(part)
             if window:
                 windows[row.domain.name].append(replace(window, parent_id=row.id))
@@ -176,7 +186,7 @@ def nest_copy_changes(rows: Sequence[NewsRow]) -> list[NewsRow]:
 def _with_children(parent: NewsRow, children: Sequence[NewsRow]) -> NewsRow:
     if not children:
         return parent
-    unloaded = sum(part.unloaded_nested_rows for part in parent.parts or (parent,))
+    unloaded = sum(part.unloaded_nested_rows for part in parent.parts_or_self)
     return replace(parent, nested_rows=biggest_first(children), unloaded_nested_rows=unloaded)
 
 
@@ -221,7 +231,7 @@ def fold_corrections(events: list[NewsRow]) -> list[NewsRow]:
 
 
 def fold_returns(events: list[NewsRow]) -> list[NewsRow]:
-    """Merge the events around a domain's return to advertising."""
+    """Apply a domain's return to its earlier stop, and to the next week's launch and arrivals."""
     returns = [event for event in events if event.kind is Kind.ADS_RESUMED]
     if not returns:
         return events

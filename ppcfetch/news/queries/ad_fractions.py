@@ -21,6 +21,7 @@ MONTH_SPAN = ACTIVE_PERIOD - timedelta(days=1)
 """The distance between the first and the last day of a 30-day period."""
 MAX_UNFILTERED_ACCOUNTS = 50
 """With more accounts than this, small accounts are filtered out before counting."""
+_ALWAYS_MEASURED_ACCOUNTS = 3
 _ALL_ADVERTISERS = ""
 """The advertiser ID under which the table `ad_days` has a domain's totals."""
 
@@ -53,6 +54,9 @@ class _Counters(NamedTuple):
 
     `started[i]` ads started on `days[i]` or later, and `ended[i]` were last shown then or later.
     Both lists end with an extra 0, which stands for the time after the last of the `days`.
+
+    The ads shown from 1 to 30 May are those last shown on 1 May or later, minus those that only
+    started after 30 May.
     """
 
     domain: str
@@ -69,14 +73,16 @@ class _Counters(NamedTuple):
 
 
 def read_fractions(
-    connection: Connection, days: Mapping[str, Collection[date]], keys: Collection[AdvertiserKey]
+    connection: Connection,
+    days_by_domain: Mapping[str, Collection[date]],
+    keys: Collection[AdvertiserKey],
 ) -> dict[AdvertiserKey, FractionsByDay]:
-    """Return the given accounts' fractions on the `days` of their domains, in one query."""
-    total_keys = [(domain, _ALL_ADVERTISERS) for domain in days]
+    """Return the given accounts' fractions on the days of their domains, in one query."""
+    total_keys = [(domain, _ALL_ADVERTISERS) for domain in days_by_domain]
     totals, accounts = {}, []
-    for counters in _read_counters(connection, [*total_keys, *keys], days):
+    for counters in _read_counters(connection, [*total_keys, *keys], days_by_domain):
         if counters.advertiser_id == _ALL_ADVERTISERS:
-            totals[counters.domain] = _count_totals(counters, days[counters.domain])
+            totals[counters.domain] = _count_totals(counters, days_by_domain[counters.domain])
         else:
             accounts.append(counters)
     return _account_fractions(accounts, totals)
@@ -84,22 +90,23 @@ def read_fractions(
 
 def read_large_fractions(
     connection: Connection,
-    days: Mapping[str, Collection[date]],
+    days_by_domain: Mapping[str, Collection[date]],
     reviewed: Collection[AdvertiserKey],
 ) -> dict[AdvertiserKey, FractionsByDay]:
     """Find the domains' large accounts, except the `reviewed`, and return their fractions."""
-    if not days:
+    if not days_by_domain:
         return {}
-    total_keys = [(domain, _ALL_ADVERTISERS) for domain in days]
+    total_keys = [(domain, _ALL_ADVERTISERS) for domain in days_by_domain]
     totals = {}
-    for counters in _read_counters(connection, total_keys, days):
-        totals[counters.domain] = _count_totals(counters, days[counters.domain])
+    for counters in _read_counters(connection, total_keys, days_by_domain):
+        totals[counters.domain] = _count_totals(counters, days_by_domain[counters.domain])
 
     thresholds: list[_Threshold] = []
-    for domain in days:
+    for domain in days_by_domain:
         thresholds += _thresholds(domain, totals[domain])
-    large_keys = _read_large_accounts(connection, list(days), thresholds).difference(reviewed)
-    return _account_fractions(_read_counters(connection, large_keys, days), totals)
+    large_keys = _read_large_accounts(connection, list(days_by_domain), thresholds)
+    large_keys.difference_update(reviewed)
+    return _account_fractions(_read_counters(connection, large_keys, days_by_domain), totals)
 
 
 def _count_totals(counters: _Counters, days: Collection[date]) -> _TotalsByDay:
@@ -138,7 +145,11 @@ def _account_fractions(
 
 
 def _thresholds(domain: str, totals: _TotalsByDay) -> Iterator[_Threshold]:
-    """Yield one threshold for the 30-day ranges, and one for the short ranges with fewer ads."""
+    """Yield one threshold for the 30-day ranges, and one for the short ranges with fewer ads.
+
+    Each takes its ranges' smallest total and covers all their days. So it may let too many accounts
+    through, but misses none. The exact fractions are computed afterwards.
+    """
     months, short_ranges = [], []
     for day_totals in totals.values():
         for total in day_totals:
@@ -159,7 +170,7 @@ def _thresholds(domain: str, totals: _TotalsByDay) -> Iterator[_Threshold]:
 def _read_large_accounts(
     connection: Connection, all_domains: list[str], thresholds: Sequence[_Threshold]
 ) -> set[AdvertiserKey]:
-    """Return the accounts that may meet a threshold, and each domain's three largest."""
+    """Return the accounts that may meet a threshold, and each domain's largest in any case."""
     domains = [threshold.domain for threshold in thresholds]
     min_ads = [threshold.min_ads for threshold in thresholds]
     first_days = [threshold.first for threshold in thresholds]
@@ -182,6 +193,7 @@ def _read_large_accounts(
                 AND last_shown >= first_day - 1
                 -- If the domain has many accounts, enough ads must have run in the date range too.
                 AND (account_count <= {MAX_UNFILTERED_ACCOUNTS} OR min_ads <= (
+                    -- The same subtraction as in `_Counters.count_shown`.
                     SELECT sum(ended - CASE WHEN day > last_day THEN started ELSE 0 END)
                     FROM ad_days
                     WHERE ad_days.domain = domain_advertisers.domain
@@ -198,7 +210,7 @@ def _read_large_accounts(
             FROM domain_advertisers
             WHERE domain = name
             ORDER BY ads DESC
-            LIMIT 3
+            LIMIT {_ALWAYS_MEASURED_ACCOUNTS:literal}
         ) largest
     """
     rows = run_sql(connection, statement, plan_once=True)
@@ -206,12 +218,16 @@ def _read_large_accounts(
 
 
 def _read_counters(
-    connection: Connection, keys: Collection[AdvertiserKey], days: Mapping[str, Collection[date]]
+    connection: Connection,
+    keys: Collection[AdvertiserKey],
+    days_by_domain: Mapping[str, Collection[date]],
 ) -> list[_Counters]:
-    """Return each account's counters, far enough back for 30 days up to each of `days`."""
+    """Return each account's counters, far enough back for 30 days up to each day."""
     if not keys:
         return []
-    first_day_by_domain = {domain: min(dates) - MONTH_SPAN for domain, dates in days.items()}
+    first_day_by_domain = {
+        domain: min(dates) - MONTH_SPAN for domain, dates in days_by_domain.items()
+    }
     domains = [domain for domain, _advertiser in keys]
     advertiser_ids = [advertiser for _domain, advertiser in keys]
     first_days = [first_day_by_domain[domain] for domain in domains]
@@ -224,6 +240,7 @@ def _read_counters(
         ) AS asked (domain, advertiser_id, first_day)
         CROSS JOIN LATERAL (
             SELECT coalesce(array_agg(day ORDER BY day), '{{}}') AS days,
+                -- Append the extra 0 that `_Counters` needs.
                 array_agg(started ORDER BY day) || 0 AS started,
                 array_agg(ended ORDER BY day) || 0 AS ended
             FROM (

@@ -3,6 +3,9 @@
 A retailer changes thousands of prices and phrases in a month, but a report has room for three rows
 about it, followed by a count of the rest. `top_stories` chooses those rows in SQL. This module
 tells it whose ads and which days count, and loads the chosen events for `ranking.merge`.
+
+A change needs no row of its own if it is *nested* beneath a launch or stop that it came with, or if
+it is one of the many small price changes of a shop's *price feed*, which share one row.
 """
 
 from collections import Counter
@@ -40,7 +43,7 @@ class _BiggestChanges:
     unloaded_row_counts: Counter[tuple[str, str]] = field(default_factory=Counter)
     """How many non-minor news rows were not loaded, by (domain, kind of copy change)."""
     domains_with_copy_changes: frozenset[str] = frozenset()
-    """The domains that have made any copy change, if only a minor one."""
+    """The domains that have made any copy change, including minor changes."""
 
 
 def read_biggest_changes(  # noqa: PLR0913 - options with defaults
@@ -71,7 +74,9 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
 
     names = [domain.name for domain in first_days]
     accounts = _read_owner_accounts(connection, names, change_days, viewer)
-    windows = _read_windows(connection, names, extra_events, with_side_effects=with_side_effects)
+    windows = _read_nesting_windows(
+        connection, names, extra_events, with_side_effects=with_side_effects
+    )
     scopes = [
         DomainScope(domain.name, first_day, accounts[domain.name], windows[domain.name])
         for domain, first_day in first_days.items()
@@ -88,11 +93,11 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
     unloaded_by_kind = Counter[tuple[str, str]]()
     unloaded_by_parent = Counter[int]()
     for group in groups:
-        if group.event_ids:
-            top_ids += group.event_ids
-        elif group.section == "under":
+        if group.is_top_story:
+            top_ids += group.event_ids or ()
+        elif group.section == "nested":
             unloaded_by_parent[group.parent_id] += group.story_count
-        elif group.section == "own":
+        elif group.section == "own_row":
             unloaded_by_kind[group.domain, group.kind] += group.story_count
 
     events = []
@@ -102,22 +107,23 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
         else:
             events.append(event)
     copy_changes = read_events_by_id(connection, top_ids, viewer)
-    feed_groups = [group for group in groups if group.section == "feed"]
+    feed_groups = [group for group in groups if group.section == "price_feed"]
     events += _with_feed_totals(copy_changes, feed_groups)
     changed_domains = frozenset(domain for domain, _account in change_days)
     return _BiggestChanges(events, unloaded_by_kind, changed_domains)
 
 
 def _is_in_period_sql(earliest_day: date, last_day: date, rule: PeriodRule) -> Template:
-    """Return the condition that an event is a copy change of `asked.domain` in the period.
+    """Return the condition that an event is one of a domain's copy changes in the period.
 
-    A change must have happened since its domain's `asked.first_day`, or have been found since
-    `earliest_day`, which is the same for all domains.
+    The enclosing query must have a row `asked (domain, first_day)` for each domain. A change must
+    have happened since that day, or have been found since `earliest_day`, as `rule` says.
     """
-    if_happened = rule is not PeriodRule.FOUND
-    if_found = rule is not PeriodRule.HAPPENED
+    accepts_happened = rule is not PeriodRule.FOUND
+    accepts_found = rule is not PeriodRule.HAPPENED
     found_from, found_until = found_between(earliest_day, last_day)
-    # An ending is stored under the day it became known, but belongs to its last showing.
+    # The end of a phrase is stored under a later `day`, but counts on the day of its last showing,
+    # which is `away_since`.
     happened_in_period = t"""
         day BETWEEN asked.first_day AND CAST({last_day} AS date) + {ACTIVE_PERIOD.days:literal}
         AND coalesce(away_since, day) BETWEEN asked.first_day AND {last_day}
@@ -128,7 +134,10 @@ def _is_in_period_sql(earliest_day: date, last_day: date, rule: PeriodRule) -> T
         AND move IS NOT NULL  -- Only a copy change has this JSON.
         AND NOT is_superseded
         AND NOT is_withdrawn
-        AND (({if_happened} AND {happened_in_period}) OR ({if_found} AND {found_in_period}))
+        AND (
+            ({accepts_happened} AND {happened_in_period})
+            OR ({accepts_found} AND {found_in_period})
+        )
     """
 
 
@@ -171,7 +180,7 @@ def _read_owner_accounts(
     return accounts
 
 
-def _read_windows(
+def _read_nesting_windows(
     connection: Connection,
     domains: Sequence[str],
     events: Iterable[Event],
@@ -187,6 +196,7 @@ def _read_windows(
         if window:
             windows[event.domain.name].append(window)
     if not with_side_effects:
+        # Offers that ended in the last days before all ads stopped are no news by themselves.
         for stop in read_stops(connection, domains):
             hidden_endings = NestingWindow(
                 HIDDEN_PARENT_ID, stop.last_day - ARCHIVE_LAG, stop.last_day, of_endings=True
@@ -196,24 +206,26 @@ def _read_windows(
 
 
 def _with_feed_totals(events: Sequence[Event], feed_groups: Sequence[StoryGroup]) -> list[Event]:
-    """Add the totals of a product feed's unloaded price changes to its biggest loaded change.
+    """Record on each price feed's biggest change how many of its changes were not loaded.
 
-    The feed's changes become one news row, which quotes that change as its example.
+    The feed becomes one row, "300 price changes; for example…", which is led by that change.
     """
     events_by_id = {event.id: event for event in events}
+
+    # Choose each domain's example among the changes that were loaded.
     price_changes = []
     for group in feed_groups:
         for event_id in group.event_ids or ():
             event = events_by_id[event_id]
             if event.copy_change and event.copy_change.changes_price:
                 price_changes.append(event)
-
     example_ids: dict[str, int] = {}
     for event in biggest_first(price_changes):
         example_ids.setdefault(event.domain.name, event.id)
 
+    # Add the totals of the other changes to the example.
     for group in feed_groups:
-        if group.event_ids:
+        if group.is_top_story:
             continue
         example = events_by_id[example_ids[group.domain]]
         events_by_id[example.id] = replace(

@@ -34,19 +34,22 @@ def with_details(
 
     Unless `ads` is 0, a volume change gets up to three distinct examples.
     """
-    # Load the rows and their steps (an offer's successive changes) together, then nest them again.
+    # A row's steps (an offer's successive changes) need details too, so load all in one batch.
     blank_rows = [DetailedRow.blank(as_row(event)) for event in events]
     blank_steps = [step for row in blank_rows for step in row.steps]
-    detailed = _with_names_and_ads(connection, blank_rows + blank_steps, ads)
-    detailed = with_volume_change_details(connection, detailed)
+    batch = _with_names_and_ads(connection, blank_rows + blank_steps, max_ads=ads)
+    batch = with_volume_change_details(connection, batch)
 
-    remaining_steps = iter(detailed[len(blank_rows) :])
+    # The batch has the rows first, and then each row's steps in turn.
     rows = []
-    for row in detailed[: len(blank_rows)]:
+    steps_start = len(blank_rows)
+    for row in batch[: len(blank_rows)]:
+        steps_end = steps_start + len(row.steps)
         if row.steps:
-            rows.append(replace(row, steps=list(islice(remaining_steps, len(row.steps)))))
+            rows.append(replace(row, steps=batch[steps_start:steps_end]))
         else:
             rows.append(row)
+        steps_start = steps_end
     return _with_expandable_lists(connection, rows)
 
 
@@ -55,12 +58,13 @@ def _with_names_and_ads(
 ) -> list[DetailedRow]:
     example_keys_by_row = [_example_ad_keys(row, max_ads) for row in rows]
     old_ad_keys = {key for key in map(_old_ad_key, rows) if key}
-    ads = read_ads_by_key(connection, old_ad_keys.union(*example_keys_by_row))
+    ads_by_key = read_ads_by_key(connection, old_ad_keys.union(*example_keys_by_row))
 
     advertiser_ids = {row.advertiser_id for row in rows if row.advertiser_id}
     advertiser_ids |= {row.domain.advertiser_id for row in rows if row.domain.advertiser_id}
     names = read_advertiser_names(connection, advertiser_ids)
     quotes = read_message_quotes(connection, rows)
+    # A brand's name is needed only where the sentence's template has a place for it.
     domains_to_name = {row.domain for row in rows if "{who}" in row.news_kind.sentence}
     brands = read_brand_names(connection, domains_to_name)
     phrases = read_phrases_by_key(connection, {key for row in rows for key in _phrase_keys(row)})
@@ -74,8 +78,8 @@ def _with_names_and_ads(
             # An advertiser that is followed directly has its ID in place of the domain's name.
             title=names.get(row.domain.name) or row.domain.unicode,
             advertiser=names.get(advertiser_id) or advertiser_id,
-            example_ads=[ads[key] for key in example_keys if key in ads],
-            old_ad=ads.get(old_ad_key) if old_ad_key else None,
+            example_ads=[ads_by_key[key] for key in example_keys if key in ads_by_key],
+            old_ad=ads_by_key.get(old_ad_key) if old_ad_key else None,
             brand=brands.get(row.domain.name, ""),
             message_quote=quotes.get(row.id, ""),
         )
@@ -113,7 +117,7 @@ def read_ads_by_key(connection: Connection, keys: Collection[AdKey]) -> Mapping[
             WHERE domain = asked.domain
                 AND advertiser_id = asked.advertiser_id
                 AND creative_id = asked.creative_id
-            OFFSET 0
+            OFFSET 0  -- Keeps one index look-up per key.
         ) selected
         LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         {JOIN_CONTENT_SQL}

@@ -4,6 +4,8 @@ An e-mail asks for what is new since the last one: `EventFilter(after=812)`. *Ne
 with a *position*, a serial number like that 812. A domain's history asks for days instead, such as
 `EventFilter(first_day=may_1)`. That also selects *backfilled* events, which were worked out from
 the domain's past, and have no position.
+
+An advertiser is *unwanted* if a user has marked it as "somebody else". Its ads are a warning.
 """
 
 from collections.abc import Iterable
@@ -21,7 +23,7 @@ from ppcfetch.verdicts.store import MARKED_OTHER, viewer_verdicts_sql
 
 @dataclass(frozen=True, slots=True)
 class EventFilter:
-    """A filter for events, also called a *span*. An event must satisfy every limit that is set."""
+    """Which events to read. An event must satisfy every limit that is set."""
 
     # Limits on when an event became news. Backfilled events satisfy none of them.
     after: int | None = None
@@ -35,10 +37,10 @@ class EventFilter:
     # Limits on when an event happened.
     first_day: date | None = None
     last_day: date | None = None
-    counted_from: date | None = None
-    """Skip new ads before this day, unless their advertiser became active or is somebody else."""
-    warned_from: date | None = None
-    """Like `first_day`, but also selects the older ads of somebody else that were found since."""
+    skip_routine_before: date | None = None
+    """Skip everyday new ads before this day. Those of a new or unwanted advertiser are kept."""
+    first_day_except_warnings: date | None = None
+    """Like `first_day`, but older ads of an unwanted advertiser pass if they were found since."""
 
     with_copy_change: bool | None = None
     """False excludes copy changes, for callers that load them through `biggest_changes`."""
@@ -67,76 +69,77 @@ def of_domains_sql(domains: Iterable[str]) -> Template:
     return t"domain = ANY(CAST((SELECT string_to_array({names}, ' ')) AS text[]))"
 
 
-def in_span_sql(of_domains: Template, span: EventFilter, viewer: int | None) -> Template:
-    """Return the condition that an event is in a span, ignoring the span's `counted_from`."""
-    is_somebody_else = t"(domain, advertiser_id) IN ({_somebody_else_sql(of_domains, viewer)})"
+def passes_filter_sql(of_domains: Template, limits: EventFilter, viewer: int | None) -> Template:
+    """Return the condition that an event passes a filter, ignoring `skip_routine_before`."""
+    unwanted_advertisers = _unwanted_advertisers_sql(of_domains, viewer)
+    is_unwanted = t"(domain, advertiser_id) IN ({unwanted_advertisers})"
     conditions = []
-    if span.after is not None:
-        conditions.append(t"position > {span.after}")
-    if span.until is not None:
-        conditions.append(t"position <= {span.until}")
-    if span.known_after is not None:
-        conditions.append(t"is_news AND known_at > {span.known_after}")
-    if span.found_in is not None:
-        found_from, found_until = found_between(*span.found_in)
+    if limits.after is not None:
+        conditions.append(t"position > {limits.after}")
+    if limits.until is not None:
+        conditions.append(t"position <= {limits.until}")
+    if limits.known_after is not None:
+        conditions.append(t"is_news AND known_at > {limits.known_after}")
+    if limits.found_in is not None:
+        found_from, found_until = found_between(*limits.found_in)
         conditions.append(t"is_news AND known_at >= {found_from} AND known_at < {found_until}")
-    if span.first_day is not None:
-        conditions.append(t"day >= {span.first_day}")
-    if span.last_day is not None:
-        conditions.append(t"day <= {span.last_day}")
-    if span.warned_from is not None:
-        first_moment = start_of_sql(t"CAST({span.warned_from} AS date)")
+    if limits.first_day is not None:
+        conditions.append(t"day >= {limits.first_day}")
+    if limits.last_day is not None:
+        conditions.append(t"day <= {limits.last_day}")
+    if limits.first_day_except_warnings is not None:
+        first_moment = start_of_sql(t"CAST({limits.first_day_except_warnings} AS date)")
         is_recent_warning = t"""
             is_news
             AND known_at >= {first_moment}
             AND kind IN ({Kind.NEW_ADS}, {Kind.ADVERTISER_ACTIVE})
-            AND {is_somebody_else}
+            AND {is_unwanted}
         """
-        conditions.append(t"(day >= {span.warned_from} OR ({is_recent_warning}))")
-    if span.with_copy_change is not None:
+        conditions.append(t"(day >= {limits.first_day_except_warnings} OR ({is_recent_warning}))")
+    if limits.with_copy_change is not None:
         # The column `move` has a copy change as JSON.
-        conditions.append(t"(move IS NOT NULL) = {span.with_copy_change}")
+        conditions.append(t"(move IS NOT NULL) = {limits.with_copy_change}")
 
-    asks_for_news = span.after is not None or span.known_after is not None or span.found_in
+    asks_for_news = limits.after is not None or limits.known_after is not None or limits.found_in
     if asks_for_news:
-        # Ads that were found too late to be new (`only_warns`) are news only if somebody else's.
-        conditions.append(t"(NOT only_warns OR {is_somebody_else})")
+        # `only_warns` marks ads that were found too late to be new. They still matter as a warning.
+        conditions.append(t"(NOT only_warns OR {is_unwanted})")
     else:
-        # Backfilled events supersede the stored events about whole headlines.
+        # A history omits an event about a whole headline once a backfilled event has replaced it.
         conditions.append(t"NOT is_superseded")
     conditions.append(t"NOT is_withdrawn")
     return join_sql(t" AND ", conditions)
 
 
 def is_skipped_sql(
-    of_domains: Template, span: EventFilter, viewer: int | None, in_span: Template
+    of_domains: Template, limits: EventFilter, viewer: int | None, passes_filter: Template
 ) -> Template:
-    """Return the condition that an event reports new ads which `span.counted_from` skips."""
+    """Return the condition that an event has new ads that `skip_routine_before` leaves out."""
     return t"""
         kind = {Kind.NEW_ADS}
-        AND day < {span.counted_from}
+        AND day < {limits.skip_routine_before}
         -- These advertisers are exempt, because their ads are reported by name.
         AND (domain, advertiser_id) NOT IN (
-            {_somebody_else_sql(of_domains, viewer)}
+            {_unwanted_advertisers_sql(of_domains, viewer)}
             UNION ALL
-            {_arrivals_sql(of_domains, in_span)}
+            {_arrivals_sql(of_domains, passes_filter)}
         )
     """
 
 
-def not_routine_sql(of_domains: Template, in_span: Template) -> Template:
+def not_routine_sql(of_domains: Template, passes_filter: Template) -> Template:
     """Return the condition that an event is more than a known advertiser's everyday new ads."""
     return t"""
         (kind <> {Kind.NEW_ADS} OR (domain, advertiser_id) IN (
             -- Any user's verdict counts here. The viewer's own is applied after loading.
             SELECT domain, advertiser_id FROM ({MARKED_OTHER}) marked WHERE {of_domains}
             UNION ALL
-            {_arrivals_sql(of_domains, in_span)}
+            {_arrivals_sql(of_domains, passes_filter)}
         ))
     """
 
 
-def _somebody_else_sql(of_domains: Template, viewer: int | None) -> Template:
+def _unwanted_advertisers_sql(of_domains: Template, viewer: int | None) -> Template:
     """Select the advertisers that are "somebody else" for the viewer."""
     return t"""
         SELECT domain, advertiser_id
@@ -145,10 +148,10 @@ def _somebody_else_sql(of_domains: Template, viewer: int | None) -> Template:
     """
 
 
-def _arrivals_sql(of_domains: Template, in_span: Template) -> Template:
-    """Select the advertisers that became active in the span."""
+def _arrivals_sql(of_domains: Template, passes_filter: Template) -> Template:
+    """Select the advertisers that became active, among the events that pass the filter."""
     return t"""
         SELECT domain, advertiser_id
         FROM events
-        WHERE {of_domains} AND kind = {Kind.ADVERTISER_ACTIVE} AND {in_span}
+        WHERE {of_domains} AND kind = {Kind.ADVERTISER_ACTIVE} AND {passes_filter}
     """

@@ -13,6 +13,7 @@ has already been told is marked `is_known_to_viewer`, which demotes it to a mino
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
+from datetime import timedelta
 
 from sqlalchemy import Connection
 
@@ -53,32 +54,37 @@ def with_follow_ups(
         return events
     earlier_events = read_events_by_id(connection, earlier_ids, viewer)
 
-    # Launches whose ads have been announced.
     current_ids = {event.id for event in events}
     reported_events = prepare_events(
         [event for event in earlier_events if event.id not in current_ids]
     )
-    earlier_updates = [event for event in reported_events if is_update(event)]
-    known_ids = set()
-    for event in events:
-        if _is_launch(event) and any(_announces(update, event) for update in earlier_updates):
-            known_ids.add(event.id)
+    known_ids = _already_announced_launch_ids(events, reported_events)
 
-    # Changes of amount that have spread to further wordings.
-    newly_important = []
+    # A change that has spread is known if its earlier events had enough impact to be announced.
+    # If it has enough only now, the earlier events are reported with the new ones.
+    earlier_events_to_report = []
     for beginnings, follow_ups in _group_by_change(earlier_events, events):
         if sum(map(impact_of, beginnings)) >= MIN_IMPACT:
             known_ids.update(event.id for event in follow_ups)
         elif sum(map(impact_of, beginnings + follow_ups)) >= MIN_IMPACT:
-            newly_important += beginnings
+            earlier_events_to_report += beginnings
 
     marked = []
-    for event in events + newly_important:
+    for event in events + earlier_events_to_report:
         if event.id in known_ids:
             marked.append(replace(event, is_known_to_viewer=True))
         else:
             marked.append(event)
     return marked
+
+
+def _already_announced_launch_ids(events: Sequence[Event], reported: Sequence[Event]) -> set[int]:
+    earlier_updates = [event for event in reported if is_update(event)]
+    launch_ids = set()
+    for event in events:
+        if _is_launch(event) and any(_announces(update, event) for update in earlier_updates):
+            launch_ids.add(event.id)
+    return launch_ids
 
 
 def _read_earlier_ids(connection: Connection, ids: list[int], after: int) -> Collection[int]:
@@ -89,15 +95,15 @@ def _read_earlier_ids(connection: Connection, ids: list[int], after: int) -> Col
         SELECT DISTINCT earlier.id
         FROM events new
         CROSS JOIN LATERAL (
-            -- A change between the same two amounts.
+            -- A change between the same two amounts. A launch has no `move`, so it matches nothing.
             SELECT id, position, is_withdrawn
             FROM events
-            WHERE domain || '' = new.domain  -- Makes the planner use the index by topic.
+            WHERE domain || '' = new.domain  -- Hides the index by domain; the topic's is better.
                 AND day >= new.day - {week}
                 AND CAST(move ->> 'topic' AS integer) = CAST(new.move ->> 'topic' AS integer)
                 AND move -> 'old_topic' = new.move -> 'old_topic'
             UNION ALL
-            -- An offer in over half as many ads as a launch.
+            -- For a launch, which has an `act`: an offer in over half as many ads.
             SELECT id, position, is_withdrawn
             FROM events
             WHERE new.act IS NOT NULL
@@ -106,7 +112,7 @@ def _read_earlier_ids(connection: Connection, ids: list[int], after: int) -> Col
                 AND 2 * ads > new.ads
                 AND day BETWEEN new.day AND new.day + {week}
             UNION ALL
-            -- A new advertiser, return or new format of that size.
+            -- For a launch: a new advertiser, return or new format of that size.
             SELECT id, position, is_withdrawn
             FROM events
             WHERE new.act IS NOT NULL
@@ -133,7 +139,8 @@ def _group_by_change(
     for change_id, beginnings in earlier_by_change.items():
         if change_id is None:
             continue
-        # A wording that repeats its cut is no follow-up: the price went back up and was cut again.
+        # Only other ad texts are follow-ups. If the same text is cut from $80 to $60 again, its
+        # price must have gone back up in between, so the second cut is news.
         old_wordings = {event.copy_change.wording for event in beginnings if event.copy_change}
         follow_ups = [
             event
@@ -170,8 +177,9 @@ def _announces(update: Event, launch: Event) -> bool:
     # Two volume changes have the same ads if they share a format and their days overlap.
     if update.volume_change and launch.volume_change:
         shared_formats = update.volume_change.started.keys() & launch.volume_change.started.keys()
-        days_later = (launch.day - update.day).days
-        days_overlap = -launch.volume_change.days < days_later < update.volume_change.days
+        update_end = update.day + timedelta(days=update.volume_change.days)
+        launch_end = launch.day + timedelta(days=launch.volume_change.days)
+        days_overlap = launch.day < update_end and update.day < launch_end
         return bool(shared_formats) and days_overlap
 
     # Otherwise the update is about a new advertiser.

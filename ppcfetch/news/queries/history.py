@@ -84,7 +84,7 @@ def first_day_of(event: NewsRow) -> date:
     """Return when an event began. Merged new ads may have started on many days."""
     if event.kind is not Kind.NEW_ADS:
         return event.day
-    return min(part.day for part in event.parts or (event,))
+    return min(part.day for part in event.parts_or_self)
 
 
 def read_entries(connection: Connection, events: Sequence[NewsRow]) -> list[HistoryRow]:
@@ -114,11 +114,11 @@ def is_unfinished(connection: Connection, domains: Iterable[DomainName | str]) -
     of_domains = t"domain = ANY(CAST({names} AS text[]))"
     # Texts are ignored if they wait for a check that may never come; see `watches.known_days`.
     statement = t"""
-        SELECT EXISTS (
+        SELECT EXISTS (  -- Events are still to be worked out from the domain's past or ad counts.
             SELECT FROM event_queue WHERE {of_domains} AND task IN ('past', 'activity')
-        ) OR EXISTS (
+        ) OR EXISTS (  -- Ads are still to be downloaded.
             SELECT FROM preview_backlog WHERE {of_domains} AND ads > 0
-        ) OR EXISTS (
+        ) OR EXISTS (  -- Ad texts are still to be analysed.
             SELECT FROM wording_queue JOIN domains USING (domain)
             WHERE {of_domains}
                 AND partly_read_at IS NULL  -- Not waiting for a user to agree to a complete check.
@@ -128,7 +128,7 @@ def is_unfinished(connection: Connection, domains: Iterable[DomainName | str]) -
             WHERE {of_domains} AND pending IS NOT NULL AND gap_after IS NULL
         ) OR EXISTS (
             SELECT FROM offer_queue WHERE {of_domains}
-        ) OR EXISTS (
+        ) OR EXISTS (  -- An upgrade is applying new rules to the domain's phrases.
             SELECT FROM phrase_rules WHERE {of_domains} AND is_upgrading
         )
     """

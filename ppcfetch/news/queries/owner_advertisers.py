@@ -70,16 +70,23 @@ def read_period_advertisers(
     # An advertiser that is followed directly has its ID in place of the domain, and always counts.
     followed = {(domain, advertiser) for domain, advertiser in keys if domain == advertiser}
     verdicts, _main = read_verdicts_and_owners(connection, {*keys} - followed, viewer)
-    # Cover the period with 30-day ranges, counting back from its end, and evaluate each range.
-    # The earliest range overlaps the next, so that it need not begin before the period.
-    earliest_end = min(first + MONTH_SPAN, last)
-    range_count = (last - first) // ACTIVE_PERIOD + 1
-    range_ends = {max(last - index * ACTIVE_PERIOD, earliest_end) for index in range(range_count)}
+    range_ends = _ends_of_30_day_ranges(first, last)
     days = {domain: range_ends for domain, _advertiser in verdicts}
     reviewed = [key for key, verdict in verdicts.items() if verdict]
     fractions = read_large_fractions(connection, days, reviewed)
     owners = _select_accounts(connection, verdicts, fractions, viewer, clients=clients)
     return dict.fromkeys(followed, "") | {key: account.name for key, account in owners.items()}
+
+
+def _ends_of_30_day_ranges(first: date, last: date) -> set[date]:
+    """Return the last days of 30-day ranges that cover a period, counting back from its end.
+
+    The earliest range overlaps the next, so that it need not begin before the period. For 1 May to
+    15 June, the ranges end on 15 June and on 30 May.
+    """
+    earliest_end = min(first + MONTH_SPAN, last)
+    range_count = (last - first) // ACTIVE_PERIOD + 1
+    return {max(last - index * ACTIVE_PERIOD, earliest_end) for index in range(range_count)}
 
 
 def read_change_advertisers(
@@ -92,8 +99,8 @@ def read_change_advertisers(
 
     `change_days` has the account and day of each copy change.
     """
-    relevant = {key: verdicts[key] for key, _day in change_days if key in verdicts}
-    unreviewed = {key for key, verdict in relevant.items() if verdict is None}
+    account_verdicts = {key: verdicts[key] for key, _day in change_days if key in verdicts}
+    unreviewed = {key for key, verdict in account_verdicts.items() if verdict is None}
     days: dict[str, set[date]] = {}
     for (domain, advertiser), day in change_days:
         if (domain, advertiser) in unreviewed:
@@ -101,9 +108,12 @@ def read_change_advertisers(
     if len(unreviewed) <= MAX_UNFILTERED_ACCOUNTS:
         fractions = read_fractions(connection, days, unreviewed)
     else:
-        fractions = read_large_fractions(connection, days, relevant.keys() - unreviewed)
+        # At a marketplace, measuring every account is slow, so ask for the large ones instead.
+        reviewed = account_verdicts.keys() - unreviewed
+        fractions = read_large_fractions(connection, days, reviewed)
+    # A large account may have made no copy change, and is then of no interest.
     fractions = {key: fractions[key] for key in unreviewed.intersection(fractions)}
-    return _select_accounts(connection, relevant, fractions, viewer, clients=None)
+    return _select_accounts(connection, account_verdicts, fractions, viewer, clients=None)
 
 
 def _select_accounts(
@@ -116,7 +126,8 @@ def _select_accounts(
 ) -> Mapping[AdvertiserKey, OwnerAdvertiser]:
     """Apply `advertises_for_owner` to each account, on each day in `fractions`.
 
-    The rule is stricter for unfamiliar accounts at `clients`, by default the viewer's clients.
+    The rule also needs an account's *record*: its history at the domain. It is stricter for an
+    account that is new to one of `clients`, which are by default the viewer's clients.
     """
     # Load records only for the accounts that could qualify in the best case.
     candidates = set()
@@ -125,11 +136,7 @@ def _select_accounts(
             candidates.add(key)
     records = read_records(connection, candidates)
 
-    known_verdicts = {key: verdict for key, verdict in verdicts.items() if verdict}
-    for key, record in records.items():
-        inferred_verdict = AdvertiserAccount(record).verdict
-        if inferred_verdict:
-            known_verdicts[key] = inferred_verdict
+    known_verdicts = _given_or_inferred_verdicts(verdicts, records)
     if clients is None:
         client_names = _read_clients_with_unfamiliar_accounts(connection, records, viewer)
     else:
@@ -154,6 +161,17 @@ def _select_accounts(
     for key, name in _read_names(connection, keys_to_name).items():
         owners[key] = owners[key]._replace(name=name)
     return owners
+
+
+def _given_or_inferred_verdicts(
+    verdicts: Mapping[AdvertiserKey, Verdict | None], records: Mapping[AdvertiserKey, AccountRecord]
+) -> dict[AdvertiserKey, Verdict]:
+    known_verdicts = {key: verdict for key, verdict in verdicts.items() if verdict}
+    for key, record in records.items():
+        inferred_verdict = AdvertiserAccount(record).verdict
+        if inferred_verdict:
+            known_verdicts[key] = inferred_verdict
+    return known_verdicts
 
 
 def _days_as_owner(

@@ -2,9 +2,9 @@
 
 An inbox wants everything since the user's last visit, and asks `read_ranked_news` for `AllEvents`.
 A monthly report wants each rival's three biggest changes, and asks for `BiggestEvents`. Either way,
-related events are folded into rows, such as one row for a price cut in 42 towns, and then ranked.
+related events are merged into rows, such as one row for a price cut in 42 towns, and then ranked.
 
-Folding needs every event of a row. So callers paginate afterwards, and then call
+Merging needs every event of a row. So callers paginate afterwards, and then call
 `RankedNews.detailed` only for the rows that they show.
 """
 
@@ -65,7 +65,7 @@ class BiggestEvents:
 
 @dataclass(frozen=True, slots=True)
 class _Selected:
-    """The events of a request, before folding. `RankedNews` describes the other fields."""
+    """The events of a request, before merging. `RankedNews` describes the other fields."""
 
     selected_events: Sequence[Event]
     events: Sequence[Event]
@@ -83,7 +83,7 @@ class RankedNews:
     tracking_starts: Sequence[Event]
     """The "tracking began" events, which are not among the rows."""
     selected_events: Sequence[Event]
-    """The selected events before folding, unordered. For `BiggestEvents`, without copy changes."""
+    """The selected events before merging, unordered. For `BiggestEvents`, without copy changes."""
     unloaded_row_counts: Counter[tuple[str, str]]
     """For `BiggestEvents`: how many rows of copy changes were not loaded, by (domain, kind)."""
     domains_with_copy_changes: frozenset[str]
@@ -104,24 +104,24 @@ class RankedNews:
 
 def read_ranked_news(
     connection: Connection,
-    wanted: AllEvents | BiggestEvents,
+    request: AllEvents | BiggestEvents,
     viewer: int,
     *,
     extra_events: Sequence[Event] = (),
     prepare_events: Callable[[Sequence[Event]], Sequence[Event]] = list,
 ) -> RankedNews:
-    """Return the wanted events, folded into rows and ranked for the user with the ID `viewer`.
+    """Return the wanted events, merged into rows and ranked for the user with the ID `viewer`.
 
     `extra_events` come from elsewhere, such as the findings of brand alerts. Before merging,
     `prepare_events` may filter the events or mark them, say as a rival's. It is also called for
     earlier news, to tell what the viewer has already been shown.
     """
-    if isinstance(wanted, AllEvents):
+    if isinstance(request, AllEvents):
         selected = _select_all(
-            connection, wanted, viewer, extra_events, prepare_events=prepare_events
+            connection, request, viewer, extra_events, prepare_events=prepare_events
         )
     else:
-        selected = _select_biggest(connection, wanted, viewer, extra_events)
+        selected = _select_biggest(connection, request, viewer, extra_events)
     events = prepare_events(selected.events)
     return RankedNews(
         connection,
@@ -137,19 +137,19 @@ def read_ranked_news(
 
 def _select_all(
     connection: Connection,
-    wanted: AllEvents,
+    request: AllEvents,
     viewer: int,
     extra_events: Sequence[Event],
     *,
     prepare_events: Callable[[Sequence[Event]], Sequence[Event]],
 ) -> _Selected:
-    span, kinds = wanted.span, {*REPORTED_KINDS, Kind.TRACKING_BEGAN}
+    span, kinds = request.span, {*REPORTED_KINDS, Kind.TRACKING_BEGAN}
     events_in_span = read_events(
-        connection, wanted.domains, span, viewer, kinds=kinds, sum_new_ads=wanted.sum_new_ads
+        connection, request.domains, span, viewer, kinds=kinds, sum_new_ads=request.sum_new_ads
     )
     stored = []
     for event in events_in_span:
-        skipped_until = wanted.skipped_until.get(event.domain.name)
+        skipped_until = request.skipped_until.get(event.domain.name)
         if skipped_until is None or event.known_at > skipped_until:
             stored.append(event)
     # Demote events that only continue earlier news.
@@ -160,10 +160,10 @@ def _select_all(
 
 
 def _select_biggest(
-    connection: Connection, wanted: BiggestEvents, viewer: int, extra_events: Sequence[Event]
+    connection: Connection, request: BiggestEvents, viewer: int, extra_events: Sequence[Event]
 ) -> _Selected:
     """Select copy changes last, because those listed beneath a volume change need no rows."""
-    stored = _read_all_but_copy_changes(connection, wanted, viewer)
+    stored = _read_all_but_copy_changes(connection, request, viewer)
     # Avoid duplicates: a report passes older takedowns, which may have been found in its period.
     extra_keys = {(event.kind, event.id) for event in extra_events}
     stored = [event for event in stored if (event.kind, event.id) not in extra_keys]
@@ -172,39 +172,42 @@ def _select_biggest(
     unloaded_rows = Counter[tuple[str, str]]()
     changed_domains = frozenset[str]()
     # Domains with the same limit are loaded together.
-    for row_limit in set(wanted.max_copy_rows.values()):
-        domains = [domain for domain, limit in wanted.max_copy_rows.items() if limit == row_limit]
+    for row_limit in set(request.max_copy_rows.values()):
+        domains = [domain for domain, limit in request.max_copy_rows.items() if limit == row_limit]
         biggest = read_biggest_changes(
             connection,
-            dict.fromkeys(domains, wanted.first_day),
-            wanted.last_day,
+            dict.fromkeys(domains, request.first_day),
+            request.last_day,
             viewer,
             max_rows_per_domain=row_limit,
-            with_side_effects=not wanted.with_volume_changes,
+            with_side_effects=not request.with_volume_changes,
             extra_events=events,
-            with_low_impact=wanted.with_low_impact,
-            rule=wanted.rule,
+            with_low_impact=request.with_low_impact,
+            rule=request.rule,
         )
-        events = biggest.events  # The previous events, and these domains' copy changes.
+        # The result has all of `events` again, with counts of the rows that belong beneath them.
+        events = biggest.events
         unloaded_rows += biggest.unloaded_row_counts
         changed_domains |= biggest.domains_with_copy_changes
 
     # An offer that ended because all ads stopped is normally listed beneath the stop. Without
     # volume changes there is no row for the stop, so the ending needs a row of its own.
-    if not wanted.with_volume_changes:
+    if not request.with_volume_changes:
         events = [replace(event, is_side_effect=False) for event in events]
-    if wanted.rule is not PeriodRule.HAPPENED:
-        events = [_mark_if_found_late(event, wanted.first_day, wanted.last_day) for event in events]
+    if request.rule is not PeriodRule.HAPPENED:
+        events = [
+            _mark_if_found_late(event, request.first_day, request.last_day) for event in events
+        ]
     return _Selected(stored, events, unloaded_rows, changed_domains)
 
 
 def _read_all_but_copy_changes(
-    connection: Connection, wanted: BiggestEvents, viewer: int
+    connection: Connection, request: BiggestEvents, viewer: int
 ) -> list[Event]:
     """Return the period's volume changes, and its other events of the wanted kinds."""
-    domains = list(wanted.max_copy_rows)
-    first, last = wanted.first_day, wanted.last_day
-    other_kinds = set(wanted.kinds) - VOLUME_CHANGE_KINDS
+    domains = list(request.max_copy_rows)
+    first, last = request.first_day, request.last_day
+    other_kinds = set(request.kinds) - VOLUME_CHANGE_KINDS
 
     def read(span: EventFilter, kinds: Collection[Kind]) -> list[Event]:
         return read_events(
@@ -212,17 +215,17 @@ def _read_all_but_copy_changes(
         )
 
     found_in_period = EventFilter(found_in=(first, last), with_copy_change=False)
-    if wanted.rule is PeriodRule.FOUND:
+    if request.rule is PeriodRule.FOUND:
         return read(found_in_period, other_kinds | VOLUME_CHANGE_KINDS)
 
     happened_in_period = EventFilter(first_day=first, last_day=last, with_copy_change=False)
     events = read(happened_in_period, other_kinds)
-    if wanted.rule is PeriodRule.HAPPENED_OR_FOUND:
+    if request.rule is PeriodRule.HAPPENED_OR_FOUND:
         found_late = replace(found_in_period, last_day=first - timedelta(days=1))
         events += read(found_late, other_kinds)
-    if wanted.with_volume_changes:  # These include the ones that were confirmed in the period.
+    if request.with_volume_changes:  # These include the ones that were confirmed in the period.
         volume_changes = read_volume_changes(connection, domains, first, last, viewer=viewer)
-        if not wanted.with_payers:
+        if not request.with_payers:
             volume_changes = without_third_parties(volume_changes)
         events += volume_changes
     return events
@@ -240,6 +243,6 @@ def _mark_if_found_late(event: Event, first: date, last: date) -> Event:
         return event
     if event.volume_change:
         return replace(event, found_on=found_on)
-    # Only a volume change's sentence always names its day. If another event opened a report,
-    # readers would think that it happened in the report's period.
+    # Other sentences may not name their day. As a report's top story, such an event would seem to
+    # have happened in the report's period.
     return replace(event, found_on=found_on, cannot_lead=True)

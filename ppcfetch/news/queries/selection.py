@@ -5,7 +5,7 @@ visit. The events have no names or ad text, so that thousands can be ranked befo
 `details.with_details` then completes those that are shown.
 
 Events are loaded for one *viewer*, and carry that user's *verdict* on their advertiser: own
-account, partner or "somebody else". A *span* is an `EventFilter`: the events that are wanted.
+account, partner or "somebody else".
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -25,10 +25,10 @@ from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.queries.event_filter import (
     EventFilter,
-    in_span_sql,
     is_skipped_sql,
     not_routine_sql,
     of_domains_sql,
+    passes_filter_sql,
 )
 from ppcfetch.news.queries.owner_advertisers import OwnerAdvertiser, read_change_advertisers
 from ppcfetch.news.queries.rough_days import with_rough_days
@@ -50,8 +50,8 @@ _COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
 _VOLUME_CHANGE_DECODER = msgspec.json.Decoder(VolumeChange)
 
 
-# The columns are the first fields of `Event`, in order. They are followed by a payload: the JSON of
-# a copy change (the column `move`) or of a volume change (`act`), or null for other kinds.
+# The columns are the first fields of `Event`, in order, so that a row can be passed to it as it is.
+# The last is JSON: `move` stores a `CopyChange` and `act` a `VolumeChange`. Other kinds have none.
 _SELECT_SQL = t"""
 SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
     old_creative_id, away_since, read_ads, is_doubted, is_offer,
@@ -70,14 +70,14 @@ _PAYLOAD = 15
 def read_events(
     connection: Connection,
     domains: Iterable[DomainName | str],
-    span: EventFilter,
+    event_filter: EventFilter,
     viewer: int | None = None,
     *,
     kinds: Collection[Kind] = REPORTED_KINDS,
     sum_new_ads: bool = False,
     with_routine_ads: bool = True,
 ) -> list[Event]:
-    """Return the domains' events in a span, unordered. `viewer` is None for anonymous visitors.
+    """Return the domains' events that pass a filter, unordered. `viewer` is None for a visitor.
 
     With `sum_new_ads`, each advertiser's new ads are summed into a few events without ad IDs, which
     keeps a long period cheap. Without `with_routine_ads`, new ads are omitted unless their
@@ -87,23 +87,24 @@ def read_events(
     if not names:
         return _build_events(connection, (), viewer)
     of_domains = of_domains_sql(names)
-    in_span = in_span_sql(of_domains, span, viewer)
-    if span.counted_from:
-        in_span += t" AND ({is_skipped_sql(of_domains, span, viewer, in_span)}) IS NOT true"
+    is_wanted = passes_filter_sql(of_domains, event_filter, viewer)
+    if event_filter.skip_routine_before:
+        is_skipped = is_skipped_sql(of_domains, event_filter, viewer, is_wanted)
+        is_wanted += t" AND ({is_skipped}) IS NOT true"
     if not with_routine_ads:
-        in_span += t" AND {not_routine_sql(of_domains, in_span)}"
+        is_wanted += t" AND {not_routine_sql(of_domains, is_wanted)}"
 
     kind_names = list(map(str, kinds))
     select_events = t"""
         {_SELECT_SQL}
-        WHERE {of_domains} AND kind = ANY(CAST({kind_names} AS text[])) AND {in_span}
+        WHERE {of_domains} AND kind = ANY(CAST({kind_names} AS text[])) AND {is_wanted}
     """
     if sum_new_ads:
         rows = _read_summed_rows(connection, select_events)
     elif kinds == VOLUME_CHANGE_KINDS:
         # Volume changes are few and have their own index, so one query plan suits every domain.
         constant_kinds = join_sql(t", ", sorted(VOLUME_CHANGE_KINDS))
-        query = t"{_SELECT_SQL} WHERE {of_domains} AND {in_span} AND kind IN ({constant_kinds})"
+        query = t"{_SELECT_SQL} WHERE {of_domains} AND {is_wanted} AND kind IN ({constant_kinds})"
         rows = run_sql(connection, query, plan_once=True).all()
     else:
         rows = run_sql(connection, select_events).all()
@@ -113,16 +114,16 @@ def read_events(
 def _read_summed_rows(connection: Connection, select_events: Template) -> Sequence[Row[Any]]:
     """Return the rows of `select_events`, with each advertiser's new ads summed into a few rows.
 
-    `ranking.merge` distinguishes the ads from before, with and after an advertiser's *arrival* (its
-    becoming active), so these are summed separately.
+    When an advertiser becomes active (its *arrival*), the news says "Summit, 14 ads; 3 more ads
+    followed". So ads from before, with and after the arrival are summed separately.
     """
     advertiser_key = t"(domain || ' ' || advertiser_id)"
     arrival_check = t"CAST((SELECT check_ids FROM arrivals) -> {advertiser_key} AS bigint)"
     arrival_day = t"CAST((SELECT days FROM arrivals) ->> {advertiser_key} AS date)"
     query = t"""
         WITH chosen AS ({select_events}),
-        -- Each advertiser's latest arrival, in JSON objects that serve as look-up tables. The
-        -- planner might join an ordinary table row by row.
+        -- The check and day of each advertiser's latest arrival, as two JSON objects with keys like
+        -- "oak.example AR123". A join would be simpler, but the planner may run it row by row.
         arrivals AS (
             SELECT
                 jsonb_object_agg(concat(domain, ' ', advertiser_id), fetch_id ORDER BY day, id)
@@ -140,6 +141,7 @@ def _read_summed_rows(connection: Connection, select_events: Template) -> Sequen
         FROM chosen
         WHERE kind = {Kind.NEW_ADS}
         GROUP BY kind, domain, advertiser_id,
+            -- The sign is -1, 0 or 1, and null for an advertiser without an arrival.
             sign(fetch_id - {arrival_check}),  -- Found before, with or after the arrival.
             sign(day - {arrival_day})  -- First shown before, on or after the arrival's day.
     """
@@ -163,10 +165,28 @@ def _build_events(
     sum_new_ads: bool = False,
 ) -> list[Event]:
     """Convert database rows to events, and add the viewer's verdicts and other derived fields."""
+    verdicts = _read_verdicts(connection, rows, viewer, sum_new_ads=sum_new_ads)
+    owners = read_change_advertisers(connection, _copy_change_days(rows), verdicts, viewer)
+    domain_names = {domain: DomainName(domain) for domain in {row[_DOMAIN] for row in rows}}
+    events = [_build_event(row, domain_names, verdicts, owners) for row in rows]
+
+    # Add what depends on the viewer, or on the domain's other events and checks.
+    events = attribute_volume_changes(connection, events, viewer)  # Who launched or stopped ads?
+    events = with_explained_endings(connection, events)  # Did a phrase end as all ads stopped?
+    events = with_explained_messages(connection, events)  # Did a phrase come with a launch?
+    events = with_running_ads(connection, events)
+    return with_rough_days(connection, events)  # Is the day of an edit only approximate?
+
+
+def _read_verdicts(
+    connection: Connection, rows: Sequence[Sequence[Any]], viewer: int | None, *, sum_new_ads: bool
+) -> Mapping[AdvertiserKey, Verdict | None]:
+    """Return the verdict on each row's advertiser: given by a user, or else inferred."""
     keys = {(row[_DOMAIN], row[_ADVERTISER]) for row in rows}
     # An advertiser that is followed directly has its ID in place of the domain, and no verdict.
     accounts = [(domain, account) for domain, account in keys if account not in {None, domain}]
-    # Only a user's verdict can make a warning, so summed new ads need no inferred verdict.
+    # For summed new ads, all that matters is whether a user has marked the advertiser as "somebody
+    # else". That verdict is never inferred, so skip the inference where there is no other event.
     user_verdict_only = set()
     if sum_new_ads:
         keys_with_other_events = {
@@ -174,21 +194,17 @@ def _build_events(
         }
         user_verdict_only = keys - keys_with_other_events
     verdicts, _main = read_verdicts_and_owners(connection, accounts, viewer, user_verdict_only)
+    return verdicts
 
-    copy_change_days = set()
+
+def _copy_change_days(rows: Sequence[Sequence[Any]]) -> set[tuple[AdvertiserKey, date]]:
+    """Return the account and day of each copy change. An ending counts on its last showing."""
+    account_days = set()
     for row in rows:
         if row[_PAYLOAD] and row[_KIND] not in VOLUME_CHANGE_KINDS:
-            key = row[_DOMAIN], row[_ADVERTISER]
-            copy_change_days.add((key, row[_AWAY_SINCE] or row[_DAY]))
-    owners = read_change_advertisers(connection, copy_change_days, verdicts, viewer)
-
-    domain_names = {domain: DomainName(domain) for domain, _account in keys}
-    events = [_build_event(row, domain_names, verdicts, owners) for row in rows]
-    events = attribute_volume_changes(connection, events, viewer)
-    events = with_explained_endings(connection, events)
-    events = with_explained_messages(connection, events)
-    events = with_running_ads(connection, events)
-    return with_rough_days(connection, events)
+            account = row[_DOMAIN], row[_ADVERTISER]
+            account_days.add((account, row[_AWAY_SINCE] or row[_DAY]))
+    return account_days
 
 
 def _build_event(
@@ -223,8 +239,8 @@ def read_volume_changes(
 ) -> list[Event]:
     """Return the volume changes that happened in a period, or were only confirmed in it.
 
-    A volume change that thus belongs to two periods may open the report of only one, and has
-    `cannot_lead` set in the other.
+    A stop in May that was confirmed in June is in the reports of both months. It may be the top
+    story of only one, and has `cannot_lead` set in the other.
     """
 
     def is_in_period(event: Event) -> bool:
@@ -254,15 +270,20 @@ def read_volume_changes(
 
 
 def skips_more_than(
-    connection: Connection, domains: Iterable[str], span: EventFilter, viewer: int, *, limit: int
+    connection: Connection,
+    domains: Iterable[str],
+    event_filter: EventFilter,
+    viewer: int,
+    *,
+    limit: int,
 ) -> bool:
-    """Return whether a span's `counted_from` leaves out more than `limit` events."""
+    """Return whether a filter's `skip_routine_before` leaves out more than `limit` events."""
     of_domains = of_domains_sql(domains)
-    in_span = in_span_sql(of_domains, span, viewer)
-    is_skipped = is_skipped_sql(of_domains, span, viewer, in_span)
+    is_wanted = passes_filter_sql(of_domains, event_filter, viewer)
+    is_skipped = is_skipped_sql(of_domains, event_filter, viewer, is_wanted)
     query = t"""
         SELECT EXISTS (
-            SELECT FROM events WHERE {of_domains} AND {in_span} AND {is_skipped} OFFSET {limit}
+            SELECT FROM events WHERE {of_domains} AND {is_wanted} AND {is_skipped} OFFSET {limit}
         )
     """
     return bool(run_sql(connection, query).scalar())

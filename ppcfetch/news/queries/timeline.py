@@ -72,7 +72,7 @@ class Timeline:
 
 def read_latest(
     connection: Connection,
-    page: DomainPage,
+    domain_page: DomainPage,
     on: date | None,
     viewer: int | None,
     *,
@@ -85,27 +85,23 @@ def read_latest(
     the events that the page's chart marks, such as launches. A takedown stays until its ads are
     back, however old it is.
     """
-    first_day = start_of_30_days(as_of_page(page, on).day)
+    first_day = start_of_30_days(as_of_page(domain_page, on).day)
     if on:
-        span = EventFilter(first_day=first_day, last_day=on)
+        event_filter = EventFilter(first_day=first_day, last_day=on)
     else:
-        span = EventFilter(warned_from=first_day)
-    events_by_id = _read_events_and_takedowns(connection, page, span, viewer)
-    ranked = _rank_for_latest(events_by_id.values(), page.domain, is_rival=is_rival)
+        event_filter = EventFilter(first_day_except_warnings=first_day)
+    events_by_id = _read_events_and_takedowns(connection, domain_page, event_filter, viewer)
+    ranked = _rank_for_latest(events_by_id.values(), domain_page.domain, is_rival=is_rival)
 
     # Routine new ads appear only if nothing else has happened.
     candidates = [row for row in ranked if row.kind is not Kind.NEW_ADS or is_warning(row)]
     rows = _top_rows_with_newest(candidates or ranked)
     omitted_count = len(ranked) - len(rows)
 
-    # Offer a place to the chart's latest mark, however old it is.
+    # The chart's latest mark may take a place too, however old it is.
     last_mark = max(marks, key=lambda mark: mark.day, default=None)
     if last_mark and last_mark.id not in events_by_id and last_mark.day <= (on or date.max):
-        if effective_date(last_mark.kind, last_mark.day) < first_day:
-            rows.append(replace(last_mark, cannot_lead=True))
-        else:
-            after_updates = sum(is_update(row) for row in rows)
-            rows.insert(after_updates, replace(last_mark, cannot_lead=False))
+        rows = _with_chart_mark(rows, last_mark, first_day)
 
     if not rows:
         return (), omitted_count
@@ -114,12 +110,22 @@ def read_latest(
     return with_details(connection, shown, ads=MAX_AD_IDS), omitted_count
 
 
+def _with_chart_mark(rows: list[NewsRow], mark: NewsRow, first_day: date) -> list[NewsRow]:
+    """Add a launch, stop or the like from the chart. The caller cuts off what no longer fits."""
+    if effective_date(mark.kind, mark.day) < first_day:
+        # It is older than the 30 days, so it only fills a free place, and is never the top story.
+        return [*rows, replace(mark, cannot_lead=True)]
+    # It comes after the important rows, but before minor changes and routine new ads.
+    update_count = sum(is_update(row) for row in rows)
+    return [*rows[:update_count], replace(mark, cannot_lead=False), *rows[update_count:]]
+
+
 def _rank_for_latest(
     events: Iterable[Event], domain: DomainName, *, is_rival: bool
 ) -> list[NewsRow]:
     """Merge events into ranked rows, with minor changes and routine new ads last."""
-    # The page lists the advertisers elsewhere, so events about them should rank low. They do at a
-    # rival, so rank the domain as one, and then restore the viewer's real `is_at_rival`.
+    # The page lists the advertisers elsewhere, so events about them should rank low. That is how a
+    # rival's events are ranked, so treat the domain as a rival, and restore the truth afterwards.
     rows = []
     for row in merge(with_clients(events, rivals=[domain])):
         if row.is_at_rival == is_rival:
@@ -130,10 +136,10 @@ def _rank_for_latest(
 
 
 def _read_events_and_takedowns(
-    connection: Connection, page: DomainPage, span: EventFilter, viewer: int | None
+    connection: Connection, domain_page: DomainPage, event_filter: EventFilter, viewer: int | None
 ) -> dict[int, Event]:
-    """Return a span's events and any ongoing takedown, by ID."""
-    events = read_events(connection, [page.domain], span, viewer)
+    """Return the events that pass a filter, and any ongoing takedown, by ID."""
+    events = read_events(connection, [domain_page.domain], event_filter, viewer)
     # Drop the takedowns from before the last check that found the ads to be back.
     ads_back_check_id = max((event.check_id for event in events if event.ends_takedown), default=0)
     events = [
@@ -141,8 +147,8 @@ def _read_events_and_takedowns(
         for event in events
         if event.kind is not Kind.TAKEN_DOWN or event.check_id >= ads_back_check_id
     ]
-    if page.as_of is not None and page.as_of.taken_down_on is not None:
-        events += read_takedowns(connection, [page.domain])
+    if domain_page.as_of is not None and domain_page.as_of.taken_down_on is not None:
+        events += read_takedowns(connection, [domain_page.domain])
     return {event.id: event for event in events}
 
 
@@ -169,17 +175,17 @@ def read_timeline(
     is_rival: bool = False,
 ) -> Timeline:
     """Return one page of *History*. A page number out of range selects the nearest page."""
-    span = EventFilter(first_day=period.first, last_day=period.last)
-    events = _history_rows(read_events(connection, [domain], span, viewer))
-    page_count = max(ceil(len(events) / _PAGE_SIZE), 1)
+    event_filter = EventFilter(first_day=period.first, last_day=period.last)
+    rows = _history_rows(read_events(connection, [domain], event_filter, viewer))
+    page_count = max(ceil(len(rows) / _PAGE_SIZE), 1)
     page = min(max(page, 1), page_count)
     bounds = period.first or date.min, period.last or date.max
     earlier, later = read_neighbours(connection, domain, *bounds)
     figures = read_figures(connection, domain, read_as_of(connection, domain))
-    shown = events[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE]
+    page_rows = rows[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE]
     entries, pauses = [], []
-    for event, entry in zip(shown, read_entries(connection, shown), strict=True):
-        if is_rival and is_pause_or_return(event):
+    for row, entry in zip(page_rows, read_entries(connection, page_rows), strict=True):
+        if is_rival and is_pause_or_return(row):
             pauses.append(entry)
         else:
             entries.append(entry)
@@ -197,14 +203,13 @@ def read_timeline(
 
 
 def _history_rows(events: Sequence[Event]) -> list[NewsRow]:
-    """Give each change its own row, except that the offers that a stop has ended go beneath it."""
+    """Give each change its own row, but list offers that ended with all ads beneath that stop."""
     stop_windows = [nesting_window(event) for event in events if event.kind is Kind.ADS_STOPPED]
     endings, others = [], []
     for event in events:
         # An ending keeps its row if its stop is unconfirmed, or lies before the period.
-        if event.is_side_effect and any(
-            window and window.includes(event) for window in stop_windows
-        ):
+        ended_with_stop = any(window and window.includes(event) for window in stop_windows)
+        if event.is_side_effect and ended_with_stop:
             endings.append(as_row(event))
         else:
             others.append(event)
@@ -219,7 +224,7 @@ def _history_rows(events: Sequence[Event]) -> list[NewsRow]:
     return sort_for_history(rows)
 
 
-def read_check_events(connection: Connection, page: DomainPage) -> Sequence[Event]:
+def read_check_events(connection: Connection, domain_page: DomainPage) -> Sequence[Event]:
     """Return the news since the oldest check listed on the domain's page was requested."""
-    since = min((check.asked_at for check in page.checks), default=page.now)
-    return read_events(connection, [page.domain], EventFilter(known_after=since))
+    since = min((check.asked_at for check in domain_page.checks), default=domain_page.now)
+    return read_events(connection, [domain_page.domain], EventFilter(known_after=since))

@@ -43,24 +43,24 @@ def dependencies_of(*events: Event) -> tuple[str, ...]:
     return tuple(f"event:{event.id}" for event in events)
 
 
-def claim(event: Event, *parts: str | Clause) -> Clause:
+def clause_about(event: Event, *parts: str | Clause) -> Clause:
     """Return a clause that depends on an event. An empty clause has no dependencies."""
     if not any(str(part) for part in parts):
         return Clause()
     return Clause(parts, dependencies_of(event))
 
 
-def shared_claim(events: Sequence[Event], words: str) -> Clause:
+def clause_about_any(events: Sequence[Event], words: str) -> Clause:
     """Return a clause that stays valid until all the events are withdrawn."""
     return Clause((words,), dependencies_of(*events), is_shared=True)
 
 
-def quote_claim(event: Event, phrase: str) -> Clause:
+def quotation_clause(event: Event, phrase: str) -> Clause:
     """Return ad text in quotation marks. A correction of the event repeats this quotation."""
     return Clause((f"“{isolate_bidi(phrase)}”",), dependencies_of(event), role="quotation")
 
 
-def wrap_clause(template: str, inner: Clause) -> Clause:
+def format_clause(template: str, inner: Clause) -> Clause:
     """Insert a clause at a template's `{}`. The surrounding text gets the same dependencies."""
     before, _place, after = template.partition("{}")
     return Clause((before, inner, after), inner.dependencies, inner.is_shared)

@@ -11,8 +11,8 @@ and what became of the offer. `other_wordings` names the other ad texts that the
 A row may also be a *summary* of many minor phrases, or of a product *feed*'s many small price
 changes. Its sentence then counts them, and gives at most one example.
 
-Sentences are built from `Clause`s. Each records the events that it depends on, so that a stored
-report can drop just that clause if an event is withdrawn.
+Sentences are built from `Clause`s: `clause_about(event, text)` is text that remembers its event. If
+that event later proves false and is withdrawn, a stored report drops just that clause.
 """
 
 import re
@@ -38,10 +38,10 @@ from ppcfetch.news.grouping.stories import CUTS
 from ppcfetch.news.sentences.amounts import changed_amounts
 from ppcfetch.news.sentences.clause import (
     Clause,
-    claim,
+    clause_about,
     dependencies_of,
-    quote_claim,
-    wrap_clause,
+    format_clause,
+    quotation_clause,
 )
 from ppcfetch.news.sentences.line import DOUBT_MARK, EventText, fill_template, in_quotes
 from ppcfetch.news.sentences.offer_dates import (
@@ -54,7 +54,7 @@ from ppcfetch.news.sentences.offer_dates import (
 from ppcfetch.news.sentences.other_wordings import (
     count_quoted,
     describe_other_wordings,
-    unquoted_members,
+    unquoted_rows,
 )
 from ppcfetch.news.sentences.volume_changes import describe_volume_change
 from ppcfetch.news_kinds import NEWS, CopyChangeKind, NewsKind
@@ -75,7 +75,9 @@ def describe_copy_change(row: DetailedRow, today: date) -> EventText:
     # The opening says who changed what.
     amounts = changed_amounts(row)
     template = _choose_template(row)
-    if _names_amounts(template) and not amounts:  # The current parser no longer finds the amounts.
+    if (
+        _has_amount_placeholder(template) and not amounts
+    ):  # The current parser no longer finds the amounts.
         template = _in_tense(NEWS[CopyChangeKind.OFFER_CHANGED], row)
     percent = format_price_change(row)
     if amounts and percent:
@@ -94,10 +96,10 @@ def describe_copy_change(row: DetailedRow, today: date) -> EventText:
     if other_text:
         also_says = _(" (the ad also says {})").format(in_quotes(other_text))
     timing = describe_timing(row, today)
-    details = claim(row, also_says, describe_older_ad(row, today), timing)
+    details = clause_about(row, also_says, describe_older_ad(row, today), timing)
     others = _describe_others(row)
     line = opening.with_clauses(
-        _root_clause(row, others), link_dependencies, details, others, _paid_for(row)
+        _sentence_dependencies(row, others), link_dependencies, details, others, _paid_for(row)
     )
 
     label = row.news_kind.label
@@ -108,7 +110,7 @@ def describe_copy_change(row: DetailedRow, today: date) -> EventText:
         is_sentence=True,
         label=label,
         has_days=bool(str(timing)) or compares_with_older_ad(row),
-        evidence=_quote_old_phrase(row) if _names_amounts(template) else "",
+        evidence=_quote_old_phrase(row) if _has_amount_placeholder(template) else "",
         note=_footnote(row),
         is_doubted=row.is_doubted and not is_summary(row),
     )
@@ -131,7 +133,7 @@ def _in_tense(kind: NewsKind, row: DetailedRow) -> str:
     return kind.sentence
 
 
-def _names_amounts(template: str) -> bool:
+def _has_amount_placeholder(template: str) -> bool:
     """Return whether a template has a place for the new amount, as in "from {was} to {now}"."""
     return "{now}" in template
 
@@ -147,7 +149,7 @@ def _actor_name(row: DetailedRow) -> str:
 
 def _possible_reseller(row: DetailedRow) -> str:
     """Return a row's `payer`, unless the owner is known to be behind one of its changes."""
-    if all(member.may_be_reseller for member in row.single_events):
+    if all(event.may_be_reseller for event in row.single_events):
         return row.payer
     return ""
 
@@ -156,7 +158,7 @@ def _paid_for(row: DetailedRow) -> str:
     """Return ", paid for by X" if one account, not named like the owner, made all the changes."""
     if _possible_reseller(row):
         return ""  # The sentence begins with its name.
-    if row.payer and all(member.payer == row.payer for member in row.single_events):
+    if row.payer and all(event.payer == row.payer for event in row.single_events):
         return _(", paid for by {}").format(isolate_bidi(row.payer))
     return ""
 
@@ -168,7 +170,7 @@ def _split_quotation(row: DetailedRow) -> tuple[str, str]:
     """
     phrases = (row.message_quote or row.phrase).split(QUOTE_JOINER)
     if row.message_quote:
-        unrelated = _text_around_message(row, phrases)
+        unrelated = _context_of_phrase(row, phrases)
     else:
         unrelated = _unrelated_offers(row, phrases)
     quotation = QUOTE_JOINER.join(phrase for phrase in phrases if phrase not in unrelated)
@@ -176,8 +178,11 @@ def _split_quotation(row: DetailedRow) -> tuple[str, str]:
     return quotation or row.phrase, other_text
 
 
-def _text_around_message(row: DetailedRow, phrases: Sequence[str]) -> list[str]:
-    """Return the text quoted around a new non-offer phrase, unless it only continues the phrase."""
+def _context_of_phrase(row: DetailedRow, phrases: Sequence[str]) -> list[str]:
+    """Return those of the quoted `phrases` that only give context, such as the ad's headline.
+
+    If the quotation begins with the new phrase, and no offer follows, it is kept in one piece.
+    """
     first, *following = phrases
     if first == row.phrase and not any(read_terms(phrase) for phrase in following):
         return []
@@ -185,10 +190,13 @@ def _text_around_message(row: DetailedRow, phrases: Sequence[str]) -> list[str]:
 
 
 def _unrelated_offers(row: DetailedRow, phrases: Sequence[str]) -> list[str]:
-    """Return the other offers in the quoted headline, except those that the row is about too."""
+    """Return the offers that merely share a headline with the row's new offers.
+
+    If only the delivery is new in "20% Off Tents - Free Delivery", that is "20% Off Tents".
+    """
     if not row.phrases or row.old_phrase or is_summary(row):
         return []
-    own_phrases = {sanitise_text(member.phrases[0].text) for member in (row, *row.listed_rows)}
+    own_phrases = {sanitise_text(event.phrases[0].text) for event in (row, *row.listed_rows)}
     headline_phrases = sanitise_text(row.phrases[0].headline).split(QUOTE_JOINER)
     offers = []
     for phrase in phrases:
@@ -204,19 +212,20 @@ def _describe_others(row: DetailedRow) -> Clause:
     if is_price_feed(row):
         if not row.listed_rows or not count_quoted(row):
             return Clause((_(", each small or in few of its ads"),))
+        # The example is a whole sentence, with "it" for the brand: "for example, it cut a price…".
         biggest = replace(row.listed_rows[0], brand=_("it"))
         example = describe_copy_change(biggest, biggest.day).clause
-        return wrap_clause(_("; for example, {}"), example or Clause())
+        return format_clause(_("; for example, {}"), example or Clause())
     if is_summary(row):
-        return wrap_clause(_(", such as {}"), quote_claim(row, row.phrase))
+        return format_clause(_(", such as {}"), quotation_clause(row, row.phrase))
     return describe_other_wordings(row)
 
 
-def _root_clause(row: DetailedRow, others: Clause) -> Clause:
-    """Return an empty clause with the events on which a row's whole sentence depends.
+def _sentence_dependencies(row: DetailedRow, others: Clause) -> Clause:
+    """Return an empty clause that says when a stored report must drop the row's whole sentence.
 
-    That is the row's first wording. If the sentence is also true of the `others`, their events
-    follow, so that it stays valid when the first is withdrawn.
+    Normally that is when the quoted event is withdrawn. But "Oak cut a price from $80 to $60" stays
+    true while any town has that cut. Such a clause `is_shared`, and lasts until all are withdrawn.
     """
     if is_summary(row):
         return Clause(dependencies=dependencies_of(*row.single_events), is_shared=True)
@@ -232,7 +241,7 @@ def _fits_all_wordings(row: DetailedRow) -> bool:
     if not row.is_offer or quotes_old_wording:
         return False
     changes = [part.copy_change for part in row.parts if part.copy_change]
-    if _names_amounts(template):
+    if _has_amount_placeholder(template):
         return len({(change.kind, change.topic, change.old_topic) for change in changes}) == 1
     return len({change.kind for change in changes}) == 1
 
@@ -265,42 +274,46 @@ def with_expandable_list(line: EventText, row: DetailedRow) -> EventText:
         total = len(row.nested_rows) + row.unloaded_nested_rows
 
     clauses_by_text = {}
-    for member in unquoted_members(row):
-        clause = _describe_list_item(member, row)
+    for event in unquoted_rows(row):
+        clause = _describe_list_item(event, row)
         clauses_by_text[str(clause)] = clause
 
-    if not clauses_by_text:
-        label = ""
-    elif is_price_feed(row):
-        label = quote_copy_change(row)
-    elif row.copy_change:
-        label = plural(total, "{} wording", "{} wordings")
-    elif row.listed_rows[0].away_since:
-        ended = sum(member.count for member in row.nested_rows) + row.unloaded_nested_rows
-        label = plural(ended, "{} wording ended with it", "{} wordings ended with it")
-    else:
-        label = plural(total, "{} new wording", "{} new wordings")
     return replace(
         line,
-        folded_label=label,
+        folded_label=_list_caption(row, total) if clauses_by_text else "",
         folded=list(clauses_by_text),
         folded_clauses=list(clauses_by_text.values()),
         more_folded=total - len(row.listed_rows),
     )
 
 
-def _describe_list_item(member: DetailedRow, row: DetailedRow) -> Clause:
-    """Describe one of the events in a row's expandable list: “Tents $60” (before: $80)."""
-    parts: list[str | Clause] = [replace(quote_claim(member, member.phrase), role="subject")]
+def _list_caption(row: DetailedRow, total: int) -> str:
     if is_price_feed(row):
-        amounts = changed_amounts(member)
+        return quote_copy_change(row)
+    if row.copy_change:
+        return plural(total, "{} wording", "{} wordings")
+    lists_endings = row.listed_rows[0].away_since is not None
+    if lists_endings:
+        ended = sum(nested.count for nested in row.nested_rows) + row.unloaded_nested_rows
+        return plural(ended, "{} wording ended with it", "{} wordings ended with it")
+    return plural(total, "{} new wording", "{} new wordings")
+
+
+def _describe_list_item(event: DetailedRow, row: DetailedRow) -> Clause:
+    """Describe one of the events in a row's expandable list: “Tents $60” (before: $80)."""
+    parts: list[str | Clause] = [replace(quotation_clause(event, event.phrase), role="subject")]
+    if is_price_feed(row):
+        amounts = changed_amounts(event)
         if amounts:
             parts.append(_(" (before: {})").format(isolate_bidi(amounts["was"])))
-    if member.steps and member.latest.away_since:
-        parts.append(claim(member.latest, describe_timing(member.latest, row.day)))
-    others = _describe_others(member)
-    doubt = _(" (unconfirmed)") if member.is_doubted else ""
-    return replace(_root_clause(member, others), parts=(claim(member, *parts), others, doubt))
+    has_ended_since = event.steps and event.latest.away_since
+    if has_ended_since:
+        parts.append(clause_about(event.latest, describe_timing(event.latest, row.day)))
+    others = _describe_others(event)
+    doubt = _(" (unconfirmed)") if event.is_doubted else ""
+    return replace(
+        _sentence_dependencies(event, others), parts=(clause_about(event, *parts), others, doubt)
+    )
 
 
 def change_sentence(row: DetailedRow) -> str:

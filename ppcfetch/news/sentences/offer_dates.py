@@ -6,6 +6,9 @@ After "Oak cut a price from $80 to $60", a user may read " for four days, 12 to 
 An *ending* is a change with `away_since`, the day on which the offer was last seen. A change
 with `is_day_approximate` happened at some time between two checks, so it was only "noticed on" its
 day. A date includes its year if that differs from the year of `today`.
+
+A `Clause` is text that remembers its events, so that a stored report can drop the text if they are
+withdrawn. Text about the row's own event is a plain string, because the caller wraps it.
 """
 
 from collections.abc import Sequence
@@ -18,7 +21,13 @@ from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.ranking import is_summary
 from ppcfetch.news.grouping.stories import CUTS
 from ppcfetch.news.sentences.amounts import changed_amounts
-from ppcfetch.news.sentences.clause import Clause, claim, series_of, shared_claim, wrap_clause
+from ppcfetch.news.sentences.clause import (
+    Clause,
+    clause_about,
+    clause_about_any,
+    format_clause,
+    series_of,
+)
 from ppcfetch.news.sentences.line import in_quotes
 from ppcfetch.news_kinds import NEWS, CopyChangeKind
 
@@ -91,41 +100,43 @@ def describe_timing(row: DetailedRow, today: date) -> str | Clause:
 
 def _describe_story(row: DetailedRow, today: date) -> str | Clause:
     """Describe the `steps` of a row other than the one with which its sentence begins."""
-    first_step = row.steps[0]
+    first_step, *steps_after_first = row.steps
     if first_step.id == row.id:
-        return _describe_later_steps(row, row.steps[1:], today)
+        return _describe_later_steps(row, steps_after_first, today)
 
-    # The row leads with its second step, so mention the first, a new offer, at the end.
+    # An offer began and was then changed. The sentence opens with the change, which is the second
+    # step, and mentions the beginning at its end.
+    steps_after_change = steps_after_first[1:]
     if first_step.is_day_approximate or may_be_older(first_step):
         template = _("; the offer was first seen on {}")
     elif compares_with_older_ad(row):
         template = _("; those words began on {}")
     else:
         template = _("; the offer began on {}")
-    beginning = claim(first_step, template.format(day_in_words(first_step.day, today)))
-    return Clause((_describe_later_steps(row, row.steps[2:], today), beginning))
+    beginning = clause_about(first_step, template.format(day_in_words(first_step.day, today)))
+    return Clause((_describe_later_steps(row, steps_after_change, today), beginning))
 
 
 def _describe_later_steps(
     row: DetailedRow, later_steps: Sequence[DetailedRow], today: date
 ) -> str | Clause:
     """Describe how long an offer lasted, or list its later changes: ", then cut it to $60 on…"."""
-    began = ""
+    first_date = ""
     if not compares_with_older_ad(row):  # Otherwise `describe_older_ad` has given the day.
-        began = _on_day(row, today)
+        first_date = _on_day(row, today)
     if not later_steps:
-        return began
+        return first_date
     if len(later_steps) == 1:
         duration = _describe_duration(row, later_steps[0], today)
         if duration:
-            return claim(later_steps[0], duration)
+            return clause_about(later_steps[0], duration)
 
-    clauses = [claim(step, _describe_step(step, today)) for step in later_steps]
+    clauses = [clause_about(step, _describe_step(step, today)) for step in later_steps]
     if len(clauses) > _MAX_STEPS:
         counted_steps = later_steps[:-1]
         times = plural(len(counted_steps), "changed it {} time", "changed it {} times")
-        clauses = [shared_claim(counted_steps, times), clauses[-1]]
-    return Clause((began, wrap_clause(_(", then {}"), series_of(clauses))))
+        clauses = [clause_about_any(counted_steps, times), clauses[-1]]
+    return Clause((first_date, format_clause(_(", then {}"), series_of(clauses))))
 
 
 def _describe_duration(row: DetailedRow, next_step: DetailedRow, today: date) -> str:

@@ -5,7 +5,11 @@ wording, and this module adds "; the same change is in “Tents in York $60”".
 wordings are left for the list that appears when the user expands the row.
 
 A row has one of its `parts` for each wording, and `count` is their number. Text is loaded only for
-the first few: `listed_rows` has those parts, and `variants` has the phrases that follow the first.
+the first few. With parts for Leeds, York and Hull, `phrase` is the text for Leeds, `variants` has
+the texts for York and Hull, and `listed_rows` has all three parts with their texts.
+
+The results are `Clause`s: text that remembers its events, so that a stored report can drop the text
+if they are withdrawn.
 """
 
 from collections.abc import Iterable, Sequence
@@ -18,11 +22,11 @@ from ppcfetch.news.event import DetailedRow, NewsRow
 from ppcfetch.news.grouping.ranking import is_minor, is_price_feed
 from ppcfetch.news.sentences.clause import (
     Clause,
-    claim,
-    quote_claim,
+    clause_about,
+    clause_about_any,
+    format_clause,
+    quotation_clause,
     series_of,
-    shared_claim,
-    wrap_clause,
 )
 from ppcfetch.news.sentences.volume_changes import change_quoted_in_launch
 
@@ -45,26 +49,29 @@ def describe_other_wordings(row: DetailedRow) -> Clause:
 
 def count_quoted(row: DetailedRow) -> int:
     """Return how many of the first events in `row.listed_rows` the row's sentence may quote."""
+    # The sentence about a launch may quote the biggest offer that came with it.
     if row.copy_change is None:
         return 1 if change_quoted_in_launch(row) else 0
+    # A summary of small price changes has an example only if it matters, and the example is sure.
     if is_price_feed(row):
         has_example = not is_minor(row) and not row.listed_rows[0].is_doubted
         return 1 if has_example else 0
+    # Only offers are quoted in several wordings. One change in many wordings is counted instead.
     has_too_many_to_quote = bool(row.old_phrase) and row.count > _MAX_QUOTES
     if not row.is_offer or has_too_many_to_quote:
         return 1
     return _MAX_QUOTES
 
 
-def unquoted_members(row: DetailedRow) -> Sequence[DetailedRow]:
+def unquoted_rows(row: DetailedRow) -> Sequence[DetailedRow]:
     """Return the events in `row.listed_rows` that the row's sentence leaves out."""
     quoted_count = count_quoted(row)
     remaining = row.listed_rows[quoted_count:]
     if is_price_feed(row):
         return remaining
     # One quoted headline may hold the phrases of several events.
-    quotations = [member.phrase for member in row.listed_rows[:quoted_count]]
-    return [member for member in remaining if not _is_quoted_in(member.phrase, quotations)]
+    quotations = [listed.phrase for listed in row.listed_rows[:quoted_count]]
+    return [listed for listed in remaining if not _is_quoted_in(listed.phrase, quotations)]
 
 
 def _is_quoted_in(quotation: str, others: Iterable[str]) -> bool:
@@ -89,12 +96,12 @@ def _name_differences(row: DetailedRow) -> Clause:
     if not parts_by_name:
         return Clause()
 
-    items = [shared_claim(parts, isolate_bidi(name)) for name, parts in parts_by_name.items()]
+    items = [clause_about_any(parts, isolate_bidi(name)) for name, parts in parts_by_name.items()]
     unnamed_count = row.count - 1 - len(named_ids)
     if unnamed_count:
         unnamed_parts = [part for part in other_parts if part.id not in named_ids]
-        items.append(shared_claim(unnamed_parts, _("{} more").format(number(unnamed_count))))
-    return wrap_clause(_("; the same goes for {}"), series_of(items))
+        items.append(clause_about_any(unnamed_parts, _("{} more").format(number(unnamed_count))))
+    return format_clause(_("; the same goes for {}"), series_of(items))
 
 
 def _count_other_ads(row: DetailedRow) -> Clause:
@@ -103,7 +110,7 @@ def _count_other_ads(row: DetailedRow) -> Clause:
     ads = row.ads - first_part.ads
     if not ads:
         return Clause()
-    counted = shared_claim(other_parts, plural(ads, "{} other ad", "{} other ads"))
+    counted = clause_about_any(other_parts, plural(ads, "{} other ad", "{} other ads"))
     return _join_to_first_wording(row, _also_in_template(row), counted)
 
 
@@ -114,16 +121,14 @@ def _quote_variants(row: DetailedRow) -> Clause:
     earlier_phrases = [row.phrase]
     for part, variant in zip(row.parts[1:], variants, strict=False):
         if not _is_quoted_in(variant, earlier_phrases):
-            items.append(quote_claim(part, _without_common_prefix(variant, row)))
+            items.append(quotation_clause(part, _without_common_prefix(variant, row)))
         earlier_phrases.append(variant)
 
-    # Wordings that already appear within a quoted headline do not count towards "3 more".
     quoted_count = len(earlier_phrases)
-    within_quotations = len(row.listed_rows[_MAX_QUOTES:]) - len(unquoted_members(row))
-    remaining_count = row.count - quoted_count - within_quotations
+    remaining_count = row.count - quoted_count - _count_quoted_by_chance(row)
     if remaining_count:
         words = _("{} more").format(number(remaining_count))
-        items.append(shared_claim(row.parts[quoted_count:], words))
+        items.append(clause_about_any(row.parts[quoted_count:], words))
     if not items:
         return Clause()
 
@@ -133,8 +138,17 @@ def _quote_variants(row: DetailedRow) -> Clause:
     return _join_to_first_wording(row, template, series_of(items))
 
 
+def _count_quoted_by_chance(row: DetailedRow) -> int:
+    """Count the later wordings that are part of a quoted headline, and so are not "3 more"."""
+    later_rows = row.listed_rows[_MAX_QUOTES:]
+    return len(later_rows) - len(unquoted_rows(row))
+
+
 def _without_common_prefix(variant: str, row: DetailedRow) -> str:
-    """Remove what precedes the offer in the row's first quotation, or else that ad's headline."""
+    """Shorten "Oak Tents - 20% Off" to "20% Off" after a first quotation "Oak Tents - 10% Off".
+
+    If the two quotations do not begin alike, only the first ad's headline is removed, if present.
+    """
     first_phrase = row.phrases[0]
     opening = row.phrase.removesuffix(sanitise_text(first_phrase.text))
     if opening.endswith(QUOTE_JOINER) and variant.startswith(opening):
@@ -154,6 +168,6 @@ def _join_to_first_wording(row: DetailedRow, template: str, others: Clause) -> C
     The template's own words depend on the row's first wording. If that event is withdrawn, a stored
     report drops the "; also" with it, and keeps the others.
     """
-    clause = wrap_clause(template, others)
+    clause = format_clause(template, others)
     before, _others, after = clause.parts
-    return replace(clause, parts=(claim(row, before), others, claim(row, after)))
+    return replace(clause, parts=(clause_about(row, before), others, clause_about(row, after)))

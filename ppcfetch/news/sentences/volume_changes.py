@@ -32,7 +32,13 @@ from ppcfetch.formatting import (
     sanitise_text,
 )
 from ppcfetch.news.event import DetailedRow, Event
-from ppcfetch.news.sentences.clause import Clause, claim, dependencies_of, quote_claim, wrap_clause
+from ppcfetch.news.sentences.clause import (
+    Clause,
+    clause_about,
+    dependencies_of,
+    format_clause,
+    quotation_clause,
+)
 from ppcfetch.news.sentences.line import EventText, fill_template
 from ppcfetch.news_kinds import CopyChangeKind, Kind
 
@@ -97,12 +103,12 @@ def _new_offer_clause(row: DetailedRow) -> Clause:
     template = _("; the new ads include {}")
     if offer.copy_change and offer.copy_change.kind is CopyChangeKind.OFFER_SPREAD:
         template = _("; more ads now say {}")
-    quotation = wrap_clause(template, quote_claim(offer, offer.phrase))
+    quotation = format_clause(template, quotation_clause(offer, offer.phrase))
 
     last_seen = ""
     if offer.latest.away_since:
         last_seen = _(", last seen on {}").format(day_in_words(offer.latest.away_since, row.day))
-    return claim(offer, *quotation.parts, claim(offer.latest, last_seen))
+    return clause_about(offer, *quotation.parts, clause_about(offer.latest, last_seen))
 
 
 def volume_change_data(event: DetailedRow, change: VolumeChange) -> dict[str, Any]:
