@@ -21,17 +21,11 @@ from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.guests import may_browse_sql
 from ppcfetch.verdicts.team import is_in_team
 
-ACTIVE_ALERTS_SQL = t"""
-SELECT id, user_id, domain, searches, created_at
-FROM brand_alerts
-WHERE {may_browse_sql(t"brand_alerts.user_id")}
-"""
-"""The brand alerts that are not paused. A guest's alerts are paused; see `ppcfetch.guests`."""
+# --- Lists, and who may access them ---
 
 
-def visible_lists_sql(user: int | Template) -> Template:
-    """Return a query of the lists that a user may see. Treat other lists as nonexistent."""
-    return t"SELECT * FROM lists WHERE {_may_edit_list_sql(user)} OR lists.shared"
+def _may_edit_list_sql(user: int | Template) -> Template:
+    return t"(lists.user_id = {user} OR (lists.for_team AND {is_in_team(user)}))"
 
 
 def editable_lists_sql(user: int | Template) -> Template:
@@ -39,13 +33,52 @@ def editable_lists_sql(user: int | Template) -> Template:
     return t"SELECT * FROM lists WHERE {_may_edit_list_sql(user)}"
 
 
-def _may_edit_list_sql(user: int | Template) -> Template:
-    return t"(lists.user_id = {user} OR (lists.for_team AND {is_in_team(user)}))"
+def visible_lists_sql(user: int | Template) -> Template:
+    """Return a query of the lists that a user may see. Treat other lists as nonexistent."""
+    return t"SELECT * FROM lists WHERE {_may_edit_list_sql(user)} OR lists.shared"
 
 
-def user_alerts_sql(user: int | Template) -> Template:
-    """Return `alerts_including_paused_sql`, but no rows for a guest, whose alerts are paused."""
-    return t"SELECT id FROM ({alerts_including_paused_sql(user)}) kept WHERE {may_browse_sql(user)}"
+def visible_list_entries_sql(user: int | Template) -> Template:
+    """Return a query of the domains in each list that a user sees. Its rows can be locked."""
+    return t"""
+        SELECT list_id, domain, is_rival
+        FROM ({visible_lists_sql(user)}) visible_lists
+        JOIN list_domains ON list_domains.list_id = visible_lists.id
+    """
+
+
+ALL_LISTS_SQL = t"SELECT id, user_id, name, NOT (shared OR for_team) AS is_private FROM lists"
+"""Every list, without any permission check. Only its owner may learn a private list's name."""
+
+
+def list_domains_sql(list_id: int) -> Template:
+    """Return a query of a list's domains, without any permission check."""
+    return t"SELECT domain FROM list_domains WHERE list_id = {list_id}"
+
+
+def list_entry_sql(list_id: int | Template, domain: Template) -> Template:
+    """Return a query of a domain's entry in a list, without any permission check."""
+    return t"""
+        SELECT list_id, added_at FROM list_domains WHERE list_id = {list_id} AND domain = {domain}
+    """
+
+
+# --- Brand alerts ---
+
+# The brand alerts that are not paused. A guest's alerts are paused; see `ppcfetch.guests`.
+ACTIVE_ALERTS_SQL = t"""
+SELECT id, user_id, domain, searches, created_at
+FROM brand_alerts
+WHERE {may_browse_sql(t"brand_alerts.user_id")}
+"""
+
+# The advertisers and look-alike domains that a brand alert has found, and checks regularly.
+_MONITORED_FINDINGS_SQL = t"""
+SELECT active_alerts.user_id, brand_findings.target AS domain, brand_findings.check_every
+FROM brand_findings
+JOIN ({ACTIVE_ALERTS_SQL}) active_alerts ON active_alerts.id = brand_findings.alert_id
+WHERE brand_findings.check_every IS NOT NULL
+"""
 
 
 def alerts_including_paused_sql(user: int | Template) -> Template:
@@ -69,6 +102,14 @@ def alerts_including_paused_sql(user: int | Template) -> Template:
     """
 
 
+def user_alerts_sql(user: int | Template) -> Template:
+    """Return a query of the IDs of a user's alerts, as above, but with no rows for a guest."""
+    return t"SELECT id FROM ({alerts_including_paused_sql(user)}) kept WHERE {may_browse_sql(user)}"
+
+
+# --- Watches ---
+
+# Who watches which domain since when: one row per direct watch, and per watched list's domain.
 WATCHED_SQL = t"""
 -- Direct watches. The watch of an advertiser is paused while its user is a guest.
 SELECT user_id, domain, created_at AS since, CAST(NULL AS bigint) AS list_id, is_rival
@@ -83,22 +124,17 @@ JOIN LATERAL ({visible_lists_sql(t"list_watches.user_id")}) visible_lists
     ON visible_lists.id = list_watches.list_id
 JOIN list_domains USING (list_id)
 """
-"""Who watches which domain since when: one row per direct watch, and per watched list's domain."""
 
 ALL_WATCHES_SQL = t"SELECT user_id, domain FROM watches"
 """Every direct watch, including the paused ones that `WATCHED_SQL` leaves out."""
 
-IS_ANY_FOLLOWED = t"(EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_domains))"
-"""Whether anybody watches a domain or has one in a list."""
 
-_MONITORED_FINDINGS_SQL = t"""
-SELECT active_alerts.user_id, brand_findings.target AS domain, brand_findings.check_every
-FROM brand_findings
-JOIN ({ACTIVE_ALERTS_SQL}) active_alerts ON active_alerts.id = brand_findings.alert_id
-WHERE brand_findings.check_every IS NOT NULL
-"""
-"""The advertisers and look-alike domains that a brand alert has found, and checks regularly."""
+# --- The domains that are checked regularly ---
 
+# One row per reason that an enabled user has to keep a domain up to date.
+#
+# `every` is the check interval. It is null for a watch, which uses the site's interval. `since` is
+# when a direct watch or a scheduled list was created, and null for the other reasons.
 WANTED_DOMAINS_SQL = t"""
 SELECT reasons.*
 FROM (
@@ -127,22 +163,25 @@ FROM (
 ) reasons
 JOIN users ON users.id = reasons.user_id AND users.disabled_at IS NULL
 """
-"""One row per reason that an enabled user has to keep a domain up to date.
 
-`every` is the check interval. It is null for a watch, which uses the site's interval. `since` is
-when a direct watch or a scheduled list was created, and null for the other reasons."""
 
-OWN_DOMAINS_SQL = t"""
-SELECT user_id, domain FROM ({WATCHED_SQL}) watched WHERE NOT is_rival
-UNION
-SELECT user_id, domain FROM lists JOIN list_domains ON list_id = lists.id WHERE NOT is_rival
-UNION
-SELECT user_id, domain FROM ({ACTIVE_ALERTS_SQL}) active_alerts
-UNION
-SELECT user_id, domain FROM ({_MONITORED_FINDINGS_SQL}) monitored_findings
-"""
-"""Each user's own and clients' domains, and the domains that the user's brand alerts check."""
+def wanted_domains_sql(user_id: int) -> Template:
+    """Return a query of the domains that a user wants kept up to date. A domain may be repeated."""
+    return t"SELECT domain FROM ({WANTED_DOMAINS_SQL}) wanted_by WHERE user_id = {user_id}"
 
+
+def is_wanted_sql(domain: Template) -> Template:
+    """Return the condition that at least one user wants a domain kept up to date."""
+    return t"""EXISTS (
+        SELECT FROM ({WANTED_DOMAINS_SQL}) wanted_by WHERE wanted_by.domain = {domain}
+    )"""
+
+
+# One row per reason that a user has to expect regular checks of a domain; `payer` is charged.
+#
+# The scheduler reads `WANTED_DOMAINS_SQL`, whereas this query tells whose checks are late. So it
+# has a row for every reader of a list, and includes the lists of disabled owners. `since` is when
+# the reason began to apply to the domain. `every` is the interval, or null for the site's interval.
 EXPECTED_CHECKS_SQL = t"""
 -- Watches, except of lists that the watcher owns.
 SELECT user_id, user_id AS payer, domain, since, CAST(NULL AS interval) AS every
@@ -168,9 +207,20 @@ UNION ALL
 SELECT user_id, user_id AS payer, domain, created_at AS since, interval '1 day' AS every
 FROM ({ACTIVE_ALERTS_SQL}) active_alerts
 """
-"""One row per reason that a user has to expect regular checks of a domain; `payer` is charged.
 
-Unlike `WANTED_DOMAINS_SQL`, this includes the lists of disabled owners."""
+# Each user's own and clients' domains, and the domains that the user's brand alerts check.
+OWN_DOMAINS_SQL = t"""
+SELECT user_id, domain FROM ({WATCHED_SQL}) watched WHERE NOT is_rival
+UNION
+SELECT user_id, domain FROM lists JOIN list_domains ON list_id = lists.id WHERE NOT is_rival
+UNION
+SELECT user_id, domain FROM ({ACTIVE_ALERTS_SQL}) active_alerts
+UNION
+SELECT user_id, domain FROM ({_MONITORED_FINDINGS_SQL}) monitored_findings
+"""
+
+
+# --- The domains whose news a user gets ---
 
 
 def _follows_sql(user: int | Template) -> Template:
@@ -262,41 +312,10 @@ def rival_domains_sql(user: int | Template) -> Template:
     return t"SELECT domain FROM ({_follows_sql(user)}) follows WHERE is_rival"
 
 
-def visible_list_entries_sql(user: int | Template) -> Template:
-    """Return a query of the domains in each list that a user sees. Its rows can be locked."""
-    return t"""
-        SELECT list_id, domain, is_rival
-        FROM ({visible_lists_sql(user)}) visible_lists
-        JOIN list_domains ON list_domains.list_id = visible_lists.id
-    """
+# --- Whether anybody at all has an interest in a domain ---
 
-
-ALL_LISTS_SQL = t"SELECT id, user_id, name, NOT (shared OR for_team) AS is_private FROM lists"
-"""Every list, without any permission check. Only its owner may learn a private list's name."""
-
-
-def list_entry_sql(list_id: int | Template, domain: Template) -> Template:
-    """Return a query of a domain's entry in a list, without any permission check."""
-    return t"""
-        SELECT list_id, added_at FROM list_domains WHERE list_id = {list_id} AND domain = {domain}
-    """
-
-
-def wanted_domains_sql(user_id: int) -> Template:
-    """Return a query of the domains that a user wants kept up to date. A domain may be repeated."""
-    return t"SELECT domain FROM ({WANTED_DOMAINS_SQL}) wanted_by WHERE user_id = {user_id}"
-
-
-def list_domains_sql(list_id: int) -> Template:
-    """Return a query of a list's domains, without any permission check."""
-    return t"SELECT domain FROM list_domains WHERE list_id = {list_id}"
-
-
-def is_wanted_sql(domain: Template) -> Template:
-    """Return the condition that at least one user wants a domain kept up to date."""
-    return t"""EXISTS (
-        SELECT FROM ({WANTED_DOMAINS_SQL}) wanted_by WHERE wanted_by.domain = {domain}
-    )"""
+IS_ANY_FOLLOWED = t"(EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_domains))"
+"""Whether anybody watches a domain or has one in a list."""
 
 
 def is_in_a_list_sql(domain: Template) -> Template:

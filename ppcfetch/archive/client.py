@@ -8,7 +8,11 @@ is empty too, the client raises ArchiveBlocked.
 A successful control query is cached for a short time. Where an empty response would be surprising,
 the methods here pass `ignore_cache`, which sends the control query anyway.
 
+`{}` is parsed as a page without ads, or as None for other requests. A body with no content at all
+raises `EmptyBody` instead. That may be a glitch, so a page or an advertiser is requested once more.
+
 Each request uses an *egress* (a proxy, or the direct connection), which callers name with `via`.
+A `deadline` is a time on the monotonic clock.
 """
 
 import time
@@ -68,7 +72,7 @@ class ArchiveClient:
         *,
         proxies: Sequence[Proxy] = (),
         connect: Callable[[Proxy | None], Transport] = Transport,
-        deadline: timedelta = timedelta(seconds=30),
+        timeout: timedelta = timedelta(seconds=30),
         control: DomainName = DEFAULT_CONTROL_DOMAIN,
         control_ttl: timedelta = timedelta(minutes=1),
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
@@ -82,7 +86,7 @@ class ArchiveClient:
         """Set up an egress for each proxy, or a direct egress if there are no proxies.
 
         Args:
-            deadline: the timeout for each method call, including any control query.
+            timeout: the time limit for each method call, including any control query.
             control: the domain that the control query searches for.
             control_ttl: how long a successful control query stays valid.
             on_extra: called with the egress name for each request after a call's first, such as a
@@ -102,7 +106,7 @@ class ArchiveClient:
             name = proxy.name if proxy else DIRECT
             control_query = ControlQuery(control, control_ttl, clock, control_history)
             self._routes[name] = Route(name, connect(proxy), control_query)
-        self._timeout = deadline
+        self._timeout = timeout
         self._now = now
         self._report_extra_request = on_extra
         self._is_on_trial = is_on_trial
@@ -154,14 +158,16 @@ class ArchiveClient:
         """
         route, deadline = self._start_call(via)
         request = advertiser_request(advertiser_id)
-        with suppress(EmptyBody):
+        try:
             return self._send_verified(route, request, deadline, ignore_cache=True)
+        except EmptyBody:
+            pass  # It may be a glitch, so ask once more. A block has just been ruled out.
 
-        # An empty body may be a glitch, so ask once more. A block has just been ruled out.
         self._report_extra_request(route.name)
-        with suppress(EmptyBody):
+        try:
             return self._send(route, request, deadline)
-        return None
+        except EmptyBody:
+            return None  # Two empty bodies mean an unknown ID.
 
     def suggestions(
         self, text: str, *, via: str | None = None, expects_some: bool = False
@@ -218,7 +224,7 @@ class ArchiveClient:
             try:
                 page = self._fetch_page(route, query, cursor, deadline)
             except EmptyBody:
-                page = ArchivePage((), None, None)
+                page = ArchivePage((), None, None)  # After a repeat, this counts as `{}`.
 
         return self._verify_if_empty(route, page, cursor, deadline, ignore_cache=query.expects_ads)
 

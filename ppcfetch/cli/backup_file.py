@@ -61,14 +61,15 @@ def write_backup(url: str, path: Path, *, min_free_bytes: int = 0) -> tuple[Back
     with _lock_folder(target.parent):
         _delete_unfinished(target.parent)
         older = OlderBackup(target)
-        with atomic_write(
-            target,
-            prefix=UNFINISHED_PREFIX,
-            # This runs at the end of the block, when `summary` has been assigned.
-            before_replacing=lambda: older.keep_unless_same_database(summary.epoch),
-        ) as out:
-            sparing = _SparingWriter(out, target.parent, min_free_bytes)
-            summary, size = _write_to(url, cast("IO[bytes]", sparing))
+        new_epoch: str | None = None  # It is known only once the backup has been written.
+
+        def keep_older() -> None:
+            older.keep_unless_same_database(new_epoch)
+
+        with atomic_write(target, prefix=UNFINISHED_PREFIX, before_replacing=keep_older) as out:
+            guarded = _FreeSpaceGuard(out, target.parent, min_free_bytes)
+            summary, size = _write_to(url, guarded)
+            new_epoch = summary.epoch
     if older.kept_as:
         click.echo(
             f"The older file is kept as {older.kept_as}, because it is from before release 0.17.0,"
@@ -79,13 +80,14 @@ def write_backup(url: str, path: Path, *, min_free_bytes: int = 0) -> tuple[Back
     return summary, size
 
 
-def _write_to(url: str, out: IO[bytes]) -> tuple[Backup, int]:
-    writer = CountingWriter(out)
+def _write_to(url: str, out: IO[bytes] | _FreeSpaceGuard) -> tuple[Backup, int]:
+    # The wrappers are not whole files, but `back_up` only calls `write`.
+    writer = CountingWriter(cast("IO[bytes]", out))
     return back_up(url, cast("IO[bytes]", writer)), writer.size
 
 
-class _SparingWriter:
-    """A file wrapper that keeps some of the disk free, because the database may need it."""
+class _FreeSpaceGuard:
+    """A file wrapper that refuses to fill the disk, because the database may need the space."""
 
     def __init__(self, file: IO[bytes], folder: Path, min_free_bytes: int) -> None:
         self._file = file
@@ -115,18 +117,24 @@ def _lock_folder(folder: Path) -> Iterator[None]:
 
 
 def _wait_for_lock(descriptor: int, folder: Path) -> None:
-    """Give up in the end, because the holder may hang, or be the script that has started us."""
-    for seconds in range(_MAX_WAIT_SECONDS):
+    """Lock the folder, or return without the lock after `_MAX_WAIT_SECONDS`.
+
+    The lock's holder may hang, or be the script that has started us.
+    """
+    for seconds_waited in range(_MAX_WAIT_SECONDS):
         with suppress(BlockingIOError):
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             return
-        if not seconds:
+        if seconds_waited == 0:
             click.echo(f"Waiting for another backup into {folder} to end.", err=True)
         time.sleep(1)
 
 
 def _delete_unfinished(folder: Path) -> None:
-    """Delete old unfinished backups. On a network drive, a new one may be another machine's."""
+    """Delete the unfinished backups that have not been written to for an hour.
+
+    On a network drive, another machine may still be writing a newer one.
+    """
     for unfinished in folder.glob(f"{UNFINISHED_PREFIX}*"):
         # In a shared folder, the file may be another user's, or have been finished meanwhile.
         with suppress(PermissionError, FileNotFoundError):
@@ -184,13 +192,13 @@ def is_intact(path: Path) -> bool:
 
 
 def _read_epoch(file: IO[bytes]) -> str | None:
-    """Return a backup's epoch; None if the backup has none, or is damaged or uncompressed.
+    """Return an intact backup's epoch, or None if the backup cannot be tied to a database.
 
     Raises: PpcFetchError if the file is certainly no backup.
     """
     start = file.read(len(HEADER_START))
     if start == HEADER_START:
-        return None
+        return None  # It is uncompressed, so no checksum shows that it is intact.
     if not start.startswith(_GZIP_START):
         raise PpcFetchError(_NO_BACKUP)
     file.seek(0)
@@ -200,7 +208,7 @@ def _read_epoch(file: IO[bytes]) -> str | None:
             while lines.read(BLOCK_BYTES):  # gzip compares its checksum at the end.
                 pass
     except gzip.BadGzipFile, EOFError, zlib.error:
-        return None
+        return None  # It is damaged.
     if not header.startswith(HEADER_START):
         raise PpcFetchError(_NO_BACKUP)
-    return epoch_in_header(header)
+    return epoch_in_header(header)  # None for a backup from before release 0.17.0.

@@ -46,8 +46,8 @@ MAX_PRINTED_REFUSALS = 20
 EXIT_INTERRUPTED = 130
 _INTERRUPTED = "interrupted"
 """The reason that is printed for an import that was stopped with Ctrl-C."""
-_SMALLEST_PLAN = 100
-"""The searches that are assumed to be left until a worker has read the provider's account."""
+_ASSUMED_SEARCHES_LEFT = 100
+"""The size of the smallest plan, which we assume until a worker has read the provider's account."""
 
 
 @click.command(name="import")
@@ -98,7 +98,7 @@ def import_list(  # noqa: PLR0913 - one for each option
 
         # The file is parsed while it is imported, unless a list's size or the cost must be known.
         entries: Iterable[ListEntry] = parser
-        entries_for_list: Sequence[ListEntry] = ()
+        entries_for_list: Sequence[ListEntry] = ()  # What `--list` saves; empty without it.
         if name is not None:
             entries_for_list = _read_all(parser)
             entries = entries_for_list
@@ -176,7 +176,7 @@ def _describe_shortfall(services: CommandServices, settings: Settings, needed: i
     quota = services.catalogue.read(read_quota)
     queued = services.catalogue.read(read_queued_cost, settings.depth).cautious_estimate
     if quota is None or quota.ends_at is None:
-        left, plan = _SMALLEST_PLAN, "no worker has read yet how many are left in the plan"
+        left, plan = _ASSUMED_SEARCHES_LEFT, "no worker has read yet how many are left in the plan"
     else:
         left, plan = quota.searches_left, f"the plan has {quota.searches_left:,} left"
     if needed + queued <= left:
@@ -191,6 +191,7 @@ def _run_with_progress(
     run_import: Callable[..., ImportResult], parser: DomainList, *, quiet: bool
 ) -> tuple[ImportResult, str | None]:
     """Import with a progress bar. Return the result, and the reason if it stopped early."""
+    # An interrupted import returns nothing, so keep the totals that it reports after each batch.
     report = ImportResult()
     with progress_bar("{task.fields[line]:,} lines", quiet=quiet) as bar:
         task = bar.add_task("importing", total=None, line=0)

@@ -52,26 +52,31 @@ def read_liveness(engine: Engine, inspector: RedisInspector) -> Liveness:
     dead = set()
     cut_off = set()
     for row in sessionless:
-        if row.lease and row.consumer in name_ttls:
-            heartbeat_age = max(row.lease - name_ttls[row.consumer], timedelta(0))
-            has_missed_heartbeat = heartbeat_age > row.lease * MAX_SILENT_LEASE_FRACTION
-            # If the last heartbeat came after the worker's leases had expired, the worker was
-            # still running then, and has given up its jobs.
-            has_given_up = heartbeat_age < row.time_since_expiry
-        else:
-            # The last heartbeat is unknown, so go by the database alone.
-            has_missed_heartbeat = row.is_registration_overdue
-            has_given_up = False
-
-        worker = (row.consumer, process_label(row.process))
+        has_missed_heartbeat, has_given_up = _judge_heartbeat(row, name_ttls.get(row.consumer))
         is_sign_expected = row.was_busy and not has_given_up
         is_session_expected = row.was_busy or row.is_registration_overdue
+
+        worker = (row.consumer, process_label(row.process))
         if row.process_key in without_sign and (is_sign_expected or has_missed_heartbeat):
             dead.add(worker)
         elif is_session_expected and not has_missed_heartbeat:
             # It still reaches Redis, and should have used the database by now.
             cut_off.add(worker)
+        # Otherwise the clues prove nothing yet. An idle worker may reconnect at its next poll.
     return Liveness(frozenset(dead), frozenset(cut_off))
+
+
+def _judge_heartbeat(worker: Row[Any], name_ttl: timedelta | None) -> tuple[bool, bool]:
+    """Return whether the worker has missed a heartbeat, and whether it has given up its jobs."""
+    if not worker.lease or name_ttl is None:
+        # The last heartbeat is unknown, so go by the database alone.
+        return worker.is_registration_overdue, False
+    heartbeat_age = max(worker.lease - name_ttl, timedelta(0))
+    has_missed_heartbeat = heartbeat_age > worker.lease * MAX_SILENT_LEASE_FRACTION
+    # Suppose that its leases expired 30 seconds ago, and its last heartbeat was 10 seconds ago.
+    # Then the worker was still running after the expiry, and has given up its jobs.
+    has_given_up = heartbeat_age < worker.time_since_expiry
+    return has_missed_heartbeat, has_given_up
 
 
 def process_label(process: str) -> str:
@@ -108,7 +113,8 @@ def _read_tracked_workers(connection: Connection) -> Sequence[Row[Any]]:
             -- How long ago both its registration and its job leases would have run out.
             clock_timestamp() - greatest(expires_at, seen_at + lease) AS time_since_expiry,
             process_key IN (
-                -- It has a running job. Equal fences show that the key is from the current lease.
+                -- It has a running job. A fence numbers a job's leases, so equal fences show that
+                -- the job's `process_key` was stored for its current lease.
                 SELECT process_key FROM jobs
                 WHERE state = 'running' AND admitted AND process_fence = fence
             ) OR EXISTS (

@@ -16,7 +16,7 @@ replaces some of its lines, for the site's or the workers' services only.
 
 import os
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import replace
 from difflib import get_close_matches
 from pathlib import Path
@@ -53,20 +53,22 @@ _TYPE_PHRASES = {"integer": "a whole number", "number": "a number", "boolean": "
 _BOUND_PHRASES = {"exclusiveMinimum": "above", "minimum": "at least", "maximum": "at most"}
 
 
-def load_settings(**overrides: object) -> Settings:
-    """Read the settings; overrides are options of a command and take precedence.
+def load_settings(**options: object) -> Settings:
+    """Read the settings; a command's `options` take precedence, unless they are None.
 
     This also exports the file's SSL_CERT_FILE and TESSDATA_PREFIX to the process's environment.
     Raises: ConfigurationError that names every wrong setting, but no value that may be secret.
     """
-    return settings_from({name: value for name, value in overrides.items() if value is not None})
+    return settings_from({name: value for name, value in options.items() if value is not None})
 
 
 def settings_from(values: Mapping[str, object]) -> Settings:
     """Load settings like `load_settings`, except that a value of None unsets its setting."""
     file = server_file()
     export_library_variables(file or ENV_FILE, is_server_file=file is not None)
-    return _build_settings(values, _read_file_lines(), is_server_file=file is not None)
+    lines = _read_file_lines()
+    file_values = _values_from_server_file(lines) if file else _values_from_dot_env()
+    return _build_settings({**file_values, **values}, lines)
 
 
 def server_file() -> Path | None:
@@ -81,41 +83,56 @@ def is_under_systemd() -> bool:
 
 
 def check_settings_file(file: Path) -> list[str]:
-    """Return warnings about a server's file, and about the `server_file` that overrides it.
+    """Validate a server's settings file, with this process's override file; return the warnings.
 
     Raises: ConfigurationError.
     """
     lines = read_lines(file, is_server_file=True)
-    env_names = _names_in_environment()
-    if is_under_systemd() and any(line.name in env_names for line in lines):
-        # The unit's program will get only the environment, so the other lines have no effect.
-        for index, line in enumerate(lines):
-            if line.name not in env_names:
-                lines[index] = replace(line, is_read=False)
-    override = server_file()
-    if override and override.name in _OVERRIDE_FILES:
-        lines = _apply_overrides(lines, read_lines(override, is_server_file=True))
-    _build_settings({}, lines, is_server_file=True)
+    if is_under_systemd():
+        lines = _mark_lines_missing_from_environment(lines)
+    own_file = server_file()
+    if own_file and own_file.name in _OVERRIDE_FILES:
+        lines = _apply_overrides(lines, read_lines(own_file, is_server_file=True))
+    _build_settings(_values_from_server_file(lines), lines)  # This only validates.
     return [mistake.message for mistake in _find_mistakes(lines)]
 
 
-def _build_settings(
-    values: Mapping[str, object], lines: Sequence[SettingLine], *, is_server_file: bool
-) -> Settings:
-    """Validate the settings; raise ConfigurationError if invalid or dangerously mistyped."""
-    if is_server_file:
-        file_values = _assigned_values(lines)
-        overridden_names = _names_in_environment()  # Even an empty variable overrides this file.
-    else:
-        file_values = by_setting(read_env_variables())
-        overridden_names = set(settings_in_environment())
-    # pydantic reads the environment itself, but prefers its arguments. So pass a value from the
-    # file only if no variable overrides it.
-    arguments: dict[str, Any] = {}
-    for name, value in file_values.items():
-        if name in Settings.model_fields and name not in overridden_names:
-            arguments[name] = value
-    arguments.update(values)
+def _mark_lines_missing_from_environment(lines: list[SettingLine]) -> list[SettingLine]:
+    """If systemd has put the file into the environment, mark the lines that it left out as unread.
+
+    The unit's program will get only the environment, so those lines have no effect.
+    """
+    variable_names = _names_with_variable()
+    if not any(line.name in variable_names for line in lines):
+        return lines
+    return [line if line.name in variable_names else replace(line, is_read=False) for line in lines]
+
+
+def _values_from_server_file(lines: Sequence[SettingLine]) -> dict[str, str]:
+    """Return a server file's values, except where a variable is set, even to an empty value."""
+    return _omit_settings(_assigned_values(lines), _names_with_variable())
+
+
+def _values_from_dot_env() -> dict[str, str]:
+    """Return the values in `.env`, except where a variable is set and not empty."""
+    return _omit_settings(by_setting(read_env_variables()), settings_in_environment())
+
+
+def _omit_settings(values: Mapping[str, str], omitted: Container[str]) -> dict[str, str]:
+    """Return the values of all known settings that are not `omitted`."""
+    remaining = {}
+    for name, value in values.items():
+        if name in Settings.model_fields and name not in omitted:
+            remaining[name] = value
+    return remaining
+
+
+def _build_settings(arguments: Mapping[str, Any], lines: Sequence[SettingLine]) -> Settings:
+    """Validate the settings; raise ConfigurationError if invalid or dangerously mistyped.
+
+    pydantic reads the environment itself, but prefers `arguments`. So these may include a value
+    from the file only if no variable gives that setting. `lines` are searched for mistakes.
+    """
     try:
         settings = Settings(**arguments)
     except ValidationError as error:
@@ -152,7 +169,7 @@ def _apply_overrides(
     return [*remaining, *overrides]
 
 
-def _names_in_environment() -> set[str]:
+def _names_with_variable() -> set[str]:
     """Return the settings that have a variable, even an empty one."""
     return {name[len(PREFIX) :].lower() for name in os.environ if name.upper().startswith(PREFIX)}
 
@@ -172,8 +189,9 @@ def _override_warnings() -> Iterator[str]:
             if not overrides:
                 continue
             merged = _apply_overrides(_read_file_lines(), overrides)
-            # This only validates. The overrides are passed as values, to outrank our environment.
-            _build_settings(_assigned_values(overrides), merged, is_server_file=True)
+            # In the service, the override file outranks the variables that this process has.
+            arguments = _values_from_server_file(merged) | _assigned_values(overrides)
+            _build_settings(arguments, merged)  # This only validates.
             for mistake in find_likely_mistakes(overrides, {}, Settings.model_fields):
                 yield mistake.message
         except ConfigurationError as error:
@@ -235,8 +253,8 @@ def describe_mistyped_country(file: Path | None = None) -> str:
     if file:
         lines += read_lines(file, is_server_file=True)
     lines += _read_file_lines()
-    if "only_country" in _assigned_values(lines) | settings_in_environment():
-        return ""
+    if "only_country" in _assigned_values(lines) or "only_country" in settings_in_environment():
+        return ""  # The country is set after all.
     for mistake in _find_mistakes(lines):
         if mistake.name == "only_country" and not means_all_countries(mistake.intended or ""):
             return mistake.message
@@ -245,7 +263,8 @@ def describe_mistyped_country(file: Path | None = None) -> str:
 
 def _describe_errors(invalid: ValidationError, file_lines: Sequence[SettingLine]) -> str:
     """Format validation errors for the operator, with file and line where they are known."""
-    # If several lines give a setting the same value, the last of them is named.
+    # pydantic's errors name a setting and its value, so we look for the line that has both. A value
+    # from the environment usually has no such line. If several lines match, the last is named.
     locations = {(line.name, line.value): line.location for line in file_lines}
     schemas = Settings.model_json_schema()["properties"]
     messages = []

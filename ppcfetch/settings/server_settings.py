@@ -23,7 +23,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 COMMENT = re.compile(r"(?:^|[\s\ufeff])#.*|^\s*(?:;|//|rem\s).*", re.IGNORECASE)
-"""Matches from a `#` that begins a word, or a whole line that begins with `;`, `//` or `rem`."""
+"""Matches from a `#` that begins a word, or a whole line that begins with `;`, `//` or `rem`.
+
+This is whatever a person may have meant as a comment. It plays no part in reading values."""
 LINE_BREAK = re.compile(r"\r\n?|\n")
 
 _BLANK = r"[ \t\xa0\u200b\ufeff]"  # also no-break space, zero-width space, byte order mark
@@ -183,31 +185,33 @@ def _reject_malformed(match: re.Match[str], *, location: str) -> None:
 
 
 def _build_entry(match: re.Match[str], line: int, *, continues_comment: bool) -> EnvFileEntry:
-    """Turn a match of `_ENTRY_PATTERN` into an entry."""
+    """Turn a match of `_ENTRY_PATTERN` into an entry.
+
+    `continues_comment` says that an older systemd takes this line for part of the comment above.
+    """
     text, name = match[0], match["name"]
     if not name:
         return EnvFileEntry(line, text)
     quoted, unquoted = match["quoted"], match["unquoted"]
     is_setting = name.upper().startswith("PPCFETCH_")
     if match["export"]:  # The line was written for a shell.
-        unquoted = _without_shell_comment(match)
+        follows_blank = text[: match.start("unquoted") - match.start()].endswith((" ", "\t"))
+        unquoted = _without_shell_comment(unquoted, follows_blank=follows_blank)
         if not is_setting and "$" in quoted + unquoted:
             return EnvFileEntry(line, text)  # A literal `export PATH=$PATH:/opt` would do harm.
 
     # systemd accepts only spaces and tabs around the name, so no `export`, for example.
-    is_dropped = continues_comment or match["left_side"].strip(" \t") != name
+    has_plain_name = match["left_side"].strip(" \t") == name
+    is_dropped = continues_comment or not has_plain_name
     if is_setting:
         name = name.upper()
     value = _unescape_quoted(quoted) + _unescape_unquoted(unquoted)
     return EnvFileEntry(line, text, name, value, unquoted, is_dropped_by_systemd=is_dropped)
 
 
-def _without_shell_comment(match: re.Match[str]) -> str:
+def _without_shell_comment(unquoted: str, *, follows_blank: bool) -> str:
     """Return an entry's unquoted part without a shell's comment, which is a `#` after a blank."""
-    unquoted = match["unquoted"]
-    # In `export A="b" # comment`, the blank comes just before the unquoted part.
-    previous_character = match.string[match.start("unquoted") - 1]
-    if previous_character in " \t":
+    if follows_blank:  # In `export A="b" # comment`, the blank comes just before the unquoted part.
         unquoted = re.sub(r"\A#.*", "", unquoted)
     return re.sub(r"(?<=[ \t])#.*", "", unquoted)
 

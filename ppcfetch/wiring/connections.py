@@ -152,7 +152,7 @@ def _client_factory(settings: Settings, url: str, pay: Pay | None) -> Callable[.
         source,
         source_key(settings, source),
         pay=pay,
-        deadline=max(time_before_stall, ARCHIVE_TIMEOUT),
+        timeout=max(time_before_stall, ARCHIVE_TIMEOUT),
         stop_within=min(settings.limits.lease / 2, ARCHIVE_TIMEOUT),
     )
 

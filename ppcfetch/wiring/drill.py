@@ -64,7 +64,7 @@ def _read_country_unless_drill(settings: Settings) -> str | None:
     return country
 
 
-def watch_database(
+def database_alarm_callback(
     engine: Engine, redis: Connections, settings: Settings
 ) -> Callable[[str | None], None]:
     """Return a callback that updates the "database unavailable" alarm, except in a drill.

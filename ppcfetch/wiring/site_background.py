@@ -23,7 +23,7 @@ from ppcfetch.queue.sweep import SWEEP_LOCK_ROUNDS, try_task
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
-from ppcfetch.wiring.drill import watch_database
+from ppcfetch.wiring.drill import database_alarm_callback
 from ppcfetch.wiring.site import SITE_REDIS_TIMEOUT
 
 _SWEEPS_PER_PRUNE = 20
@@ -47,7 +47,7 @@ def site_background(settings: Settings) -> Iterator[None]:
             evaluate_alarms_without_workers,
             engine,
             make_alarms(engine, redis, settings),
-            watch_database(engine, redis, settings),
+            database_alarm_callback(engine, redis, settings),
             holder=LeaseHolder("site", this_process()),
             turn=interval * SWEEP_LOCK_ROUNDS,
         )

@@ -5,6 +5,7 @@ the generic worker loop on the `WorkerPorts` that it yields. `worker_handlers` s
 each kind of job, and `worker_tasks` the periodic maintenance.
 
 Here a *pool* is a class of jobs, interactive or bulk. An *engine* is a set of database connections.
+A worker holds a *lease* on each job that it runs, and renews its leases by regular *heartbeats*.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -92,13 +93,13 @@ def open_worker(
         engine = connect(f"ppcfetch {pool}", size=threads + EXTRA_CONNECTIONS)
         redis = open_redis(stack, addresses.redis, timeout=limits.renew)
         _require_healthy_servers(engine, redis)
-        refuse_mistyped_country(engine, describe_mistyped_country())
-        # Clear an earlier database's marker from Redis now. Otherwise, until the first sweep, the
-        # next worker would think that this one belongs to another installation.
+        refuse_mistyped_country(engine, mistake=describe_mistyped_country())
+        # Redis stores the random ID (epoch) of the database that it serves. Clear an earlier one's
+        # now, or until the first sweep the next worker would take us for another installation.
         RedisStreamMaintenance(redis.general, keys).forget_other_epoch(read_epoch(engine))
 
         # 2. Announce this worker to the other workers and to the operators' alarms.
-        name = _register_worker(
+        name_lock = _register_worker(
             stack, engine, redis, pool=pool, settings=settings, threads=threads, process=process
         )
         mark_crashed = _track_crashes(stack, engine, process, pool)
@@ -106,8 +107,17 @@ def open_worker(
         queue_outdated(engine)
 
         # 3. Build the code that runs jobs.
-        consumer = name.holder.consumer
-        tools = Tools(stack, settings, addresses, engine, redis, SystemClock(), consumer, kinds)
+        consumer = name_lock.holder.consumer  # The worker's name, such as `bulk.1`.
+        tools = Tools(
+            stack=stack,
+            settings=settings,
+            addresses=addresses,
+            database=engine,
+            redis=redis,
+            clock=SystemClock(),
+            consumer=consumer,
+            kinds=kinds,
+        )
         handlers = make_handlers(tools)
         publish = partial(publish_limits, settings, engine, redis, tools.clock, consumer=consumer)
         pauses = open_pauses(engine, find_source(settings), on_release=publish)
@@ -122,20 +132,25 @@ def open_worker(
         )
         prune = pruner(engine, settings, skip=_PRUNE_SKIPS).prune
         ports = WorkerPorts(
-            holder=name.holder,
-            name_lock=name,
-            jobs=job_store(lease_engine),
+            # Who this worker is, and how the others tell that it is alive.
+            holder=name_lock.holder,
+            name_lock=name_lock,
             presence=PostgresPresence(lease_engine, limits, sending_kinds={MESSAGE}),
             signs_of_life=RedisSignsOfLife(redis.renewing, keys),
-            heartbeat_jobs=job_store(heartbeat_engine),
+            # Receiving jobs, and recording their outcomes.
+            jobs=job_store(lease_engine),
             deliveries=RedisDeliveries(
                 redis, keys, pool=pool, consumer=consumer, lease=limits.lease
             ),
             acks=RedisAcknowledger(redis.general, keys, pool),
+            # Heartbeats, which renew the leases in PostgreSQL and the messages in Redis.
+            heartbeat_jobs=job_store(heartbeat_engine),
             renewing_acks=RedisAcknowledger(redis.renewing, keys, pool),
+            # The sweep, a periodic round of maintenance.
             sweep_store=PostgresSweepStore(engine, limits, prune, settings.window),
             publisher=RedisPublisher(redis.general, keys),
             maintenance=RedisStreamMaintenance(redis.general, keys),
+            # Running jobs, and stopping.
             pauses=pauses,
             handlers=handlers,
             clock=tools.clock,
@@ -158,7 +173,8 @@ def _require_healthy_servers(database: Engine, redis: Connections) -> None:
         partial(read_epoch, database),
     )
     faults = [finding for finding in findings if finding.verdict is Severity.BAD]
-    outages = [fault for fault in faults if fault.away]  # Unreachable, or refusing writes.
+    # `away` marks a server that is unreachable or refuses writes. `found` describes the fault.
+    outages = [fault for fault in faults if fault.away]
     if outages:
         raise Unavailable("; ".join(outage.found for outage in outages))
     if faults:
@@ -200,21 +216,21 @@ def _register_worker(
 def _track_crashes(
     stack: ExitStack, database: Engine, process: str, pool: Pool
 ) -> Callable[[], None]:
-    """Record this process until it exits cleanly. A record that remains counts as a crash.
+    """Record that this process runs, and return a function that marks it as crashed.
 
-    The record remains if the returned function was called, or after an exception other than a
-    refusal to start because of a setting or a server.
+    A clean exit deletes the record, and so does a refusal to start because of a setting or a
+    server. A record that is left behind counts as a crash.
     """
-    has_failed = Event()
+    marked_crashed = Event()
 
     def on_exit(_kind: object, error: BaseException | None, _traceback: object) -> None:
         is_refusal = isinstance(error, (ConfigurationError, Unavailable))
         has_crashed = isinstance(error, Exception) and not is_refusal
-        if has_crashed or has_failed.is_set():
+        if has_crashed or marked_crashed.is_set():
             return
         with suppress(DatabaseUnavailable):
             forget_run(database, process)
 
     stack.push(on_exit)
     begin_run(database, process, pool)
-    return has_failed.set
+    return marked_crashed.set

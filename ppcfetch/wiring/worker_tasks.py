@@ -38,10 +38,13 @@ from ppcfetch.watches.schedule import schedule
 from ppcfetch.watches.watches import Watches
 from ppcfetch.wiring.addresses import find_source, is_invented
 from ppcfetch.wiring.connections import make_alarms, open_client
-from ppcfetch.wiring.drill import watch_database
+from ppcfetch.wiring.drill import database_alarm_callback
 from ppcfetch.wiring.quota import start_quota_updates
 from ppcfetch.wiring.verification import Verifier
 from ppcfetch.wiring.worker_tools import Tools, preview_slots, rate_limiters, search_gate
+
+_ALERTS_SHARE_OF_SWEEP = 0.25
+"""Updating brand alerts may take this fraction of the sweep interval."""
 
 
 def with_periodic_tasks(ports: WorkerPorts, tools: Tools) -> WorkerPorts:
@@ -57,17 +60,18 @@ def with_periodic_tasks(ports: WorkerPorts, tools: Tools) -> WorkerPorts:
         update_alerts=partial(
             update_alerts,
             database,
-            length=settings.sweep_every / 4,
+            length=settings.sweep_every * _ALERTS_SHARE_OF_SWEEP,
             pages_per_day=settings.pages_per_day,
             searches_names=find_source(settings).offers(Feature.NAME_SEARCH),
         ),
         # Judging the ads' wordings is one of several tasks that follow a check.
         judge_wordings=partial(_process_finished_checks, database, settings, sampler),
         check_alarms=_make_monitor(tools),
-        # Needed even without a rate limit, because jobs may still be waiting under an earlier one.
+        # Wakes the jobs that wait for the rate limit. It is needed even without a limit, because
+        # jobs may still be waiting under an earlier one.
         wake_next=partial(search_gate(tools).wake_next, RedisPublisher(redis.general, Keys())),
         idle_tasks=partial(idle_tasks, database),
-        report_database=watch_database(database, redis, settings),
+        report_database=database_alarm_callback(database, redis, settings),
         is_first_start=read_sweeper_lock(database) is None,
         try_login=partial(
             _check_logins, ConnectionProbe(tools.addresses.database), tools.addresses.redis
@@ -94,7 +98,7 @@ def _process_finished_checks(
     done = 0
     with DeferredErrors() as failures:
         for task in tasks:
-            with failures.kept():
+            with failures.kept():  # An error is raised only after all tasks have run.
                 done += task(database, time_limit)
         if sampler:
             sampler.queue_samples()
@@ -126,7 +130,10 @@ def _make_monitor(tools: Tools) -> Callable[[], None]:
 def _make_scheduler(
     settings: Settings, engine: Engine, redis: Connections, pauses: Pauses
 ) -> SweepTask:
-    """Return the sweep task that queues outdated watched domains and waiting previews."""
+    """Return the sweep task that queues outdated watched domains and waiting previews.
+
+    It also ends expired pauses, and stores the missing summaries of lists' domains.
+    """
     queue_checks = partial(
         schedule,
         settings.schedule_every,
@@ -136,11 +143,12 @@ def _make_scheduler(
         pauses=pauses,
         depth=settings.depth,
         pages_per_day=settings.pages_per_day,
+        # Unless the operator has chosen an interval, watches keep to their share of the rate limit.
         is_paced=settings.schedule_hours is None,
     )
 
     def run() -> int:
-        correct_future_times(engine)
+        correct_future_times(engine)  # The database's clock may have been set back.
         PostgresPauses(engine).end_expired()
         done = fill_preview_slots(engine, preview_slots(settings))
         done += queue_checks()

@@ -10,8 +10,9 @@ requests that `ArchiveClient` would send freely. Suppose that a search for shop.
 
 A response that is not recognised is always an error, never "no ads".
 
-`ArchiveClient.page` calls three methods that are overridden here: `_fetch_verified_page`,
-`_fetch_page` and `_run_control_query`. Each provider's subclass supplies the abstract methods.
+The inherited `page` calls `_fetch_verified_page`, which sends each search with `_fetch_page`. For
+an empty result, the inherited `_verify_if_empty` calls `_run_control_query`. Each provider's
+subclass supplies the abstract methods, and sends its requests through `_get`, which pays for them.
 
 Providers echo the API key, so the transport strips it from every response before parsing. Redirects
 and links in responses are never followed. `via` names the proxy or direct connection to use.
@@ -84,13 +85,13 @@ class ProviderClient(ArchiveClient, ABC):
     ) -> None:
         """Pass `options` on to `ArchiveClient`. Each request is also limited to `source.deadline`.
 
-        A search, its repeat and its control query share one timeout, the option `deadline`. Workers
+        A search, its repeat and its control query share one timeout, the option `timeout`. Workers
         set it to end one lease period before the job would count as stalled.
 
         `stop_within` is how long requests may continue after `hurry` is called. A worker has only
         60 seconds to shut down, so it abandons a slow search. At most that search is lost.
         """
-        options.setdefault("deadline", source.deadline)
+        options.setdefault("timeout", source.deadline)
         options.setdefault("control_ttl", _CONTROL_QUERY_TTL)
         super().__init__(source.address, **options)
         self.source = source
@@ -159,7 +160,8 @@ class ProviderClient(ArchiveClient, ABC):
             # The caller repeats an empty page itself, so pay for no more than is necessary.
             return self._verify_if_empty(route, page, cursor, deadline, ignore_cache=False)
 
-        # A cursor means that the previous page has promised more ads.
+        # An empty page is worth a second search if the domain had ads before, if no later check
+        # would doubt the result, or if the previous page has promised more ads with a cursor.
         deserves_repeat = query.expects_ads or query.repeats_if_empty or bool(cursor)
         if deserves_repeat and is_empty_response(page):
             self._report_extra_request(route.name)
@@ -186,7 +188,8 @@ class ProviderClient(ArchiveClient, ABC):
         page = self._search(get, query, cursor, is_control_query=is_control_query)
 
         # Finding ads proves that the provider works, so it counts as a successful control query.
-        if page.ads and country in {None, query.region}:
+        # If we read only one country, the ads must have been found there.
+        if page.ads and (country is None or query.region == country):
             route.control.remember()
             self._next_cooldown = _FIRST_COOLDOWN
             self._wasted_searches = 0
@@ -197,9 +200,8 @@ class ProviderClient(ArchiveClient, ABC):
         try:
             super()._run_control_query(route, deadline, ignore_cache=ignore_cache)
         except ArchiveBlocked as error:
-            # A subclass, such as ProxyFailed, is a different failure.
-            found_no_ads = type(error) is ArchiveBlocked
-            if found_no_ads:
+            # Plain ArchiveBlocked means "no ads". Subclasses, such as ProxyFailed, pass unchanged.
+            if type(error) is ArchiveBlocked:
                 self._raise_with_cooldown(f"{self.source.title} finds no ads for any domain", error)
             raise
         except ArchiveUnavailable as failure:

@@ -50,6 +50,7 @@ _UNASKED_SOURCE_SETTINGS = ("proxies", "archive_control_domain")
 """No question asks for these, but the source is tested with them, so they are saved with it."""
 _MAIL_SETTINGS = ("mail_url", "mail_from", "alarm_mail")
 _NO_MAIL = "none"
+_NO_LOGIN = "none"
 
 
 @dataclass
@@ -69,9 +70,9 @@ class Questions:
     """The settings to save; None removes one."""
     old_address: str | None = field(default=None, init=False)
     """The operator's previous e-mail address, if the user chose to change it."""
-    _typed_server: str | None = field(default=None, init=False)
-    """The mail server of the last attempt. A retry offers it and `_typed_user` as defaults."""
-    _typed_user: str | None = field(default=None, init=False)
+    _last_mail_server: str | None = field(default=None, init=False)
+    """What was typed in the last attempt. A retry offers this and the user name as defaults."""
+    _last_mail_user: str | None = field(default=None, init=False)
 
     def settings(self, **trial: str | None) -> Settings:
         """Build settings from the answers so far, plus the `trial` values that are being tested.
@@ -81,9 +82,11 @@ class Questions:
         for name, value in trial.items():
             if value and value != self.saved.get(name):
                 line_for(name, value)  # Raises if the value cannot be quoted.
-        # Blank the old values, so that an invalid one cannot fail an earlier question.
-        blanks = dict.fromkeys((*_SOURCE_SETTINGS, "only_country", *_MAIL_SETTINGS))
-        return settings_from({**self.saved, **self.given, **blanks, **self.answers, **trial})
+        values: dict[str, str | None] = {**self.saved, **self.given}
+        # Unset what the questions ask for, so that an invalid value cannot fail an earlier one.
+        for name in (*_SOURCE_SETTINGS, "only_country", *_MAIL_SETTINGS):
+            values[name] = None
+        return settings_from(values | self.answers | trial)
 
     def ask_for_source(self) -> None:
         """Ask where ads come from, and for a provider's key."""
@@ -222,25 +225,22 @@ class Questions:
         return password
 
     def _try_mail(self, presets: Mapping[str, str], email: EmailAddress) -> None:
-        url, sender = presets.get("mail_url"), presets.get("mail_from")
-        saved_url = self.saved.get("mail_url")
-        if url is None and self.is_interactive:
-            url = self._ask_for_mail_url(saved_url, email)
-        elif url is None:
-            url = saved_url
+        url = presets.get("mail_url")
+        if url is None:
+            url = self.saved.get("mail_url")
+            if self.is_interactive:
+                url = self._ask_for_mail_url(url, email)
         if url in {None, _NO_MAIL}:
             self.answers |= dict.fromkeys(_MAIL_SETTINGS)
             click.echo("No mail will be sent.")
             return
+
         default = self.saved.get("mail_from", email.text)
-        sender = sender or self._ask("Send mail from", "--mail-from", default)
+        sender = presets.get("mail_from") or self._ask("Send mail from", "--mail-from", default)
         trial = {"mail_url": url, "mail_from": sender}
         alarm_setting = {"alarm_mail": self._alarm_recipient(email)}
-        current = self.settings()
-        if current.mail_needs_site_url:
-            question = "Address of the site, for links in mail"
-            site = self._ask(question, "PPCFETCH_SITE_URL", current.links_to)
-            self.answers["site_url"] = self.settings(site_url=site).site_url
+        self._ask_for_site_url_if_needed()
+
         settings = self.settings(**trial, **alarm_setting)
         if not self._is_saved(trial):
             click.echo(send_test_mail(settings, email.text))
@@ -248,6 +248,14 @@ class Questions:
         if settings.alarm_mail:
             click.echo(f"Alarms go to {settings.alarm_mail} (PPCFETCH_ALARM_MAIL).")
         self.answers |= trial | alarm_setting
+
+    def _ask_for_site_url_if_needed(self) -> None:
+        current = self.settings()
+        if current.mail_needs_site_url:
+            question = "Address of the site, for links in mail"
+            typed = self._ask(question, "PPCFETCH_SITE_URL", current.links_to)
+            # Building the settings validates and normalises what was typed.
+            self.answers["site_url"] = self.settings(site_url=typed).site_url
 
     def _alarm_recipient(self, email: EmailAddress) -> str | None:
         recipient = self._current_value("alarm_mail")
@@ -270,13 +278,13 @@ class Questions:
             saved_address = f"{saved_server.host}:{saved_server.port}"
 
         question = f"Mail server, such as smtp.agency.example:587, or {_NO_MAIL}"
-        address = self._ask(question, "PPCFETCH_MAIL_URL", self._typed_server or saved_address)
+        address = self._ask(question, "PPCFETCH_MAIL_URL", self._last_mail_server or saved_address)
         if address.lower() == _NO_MAIL:
             return _NO_MAIL
         _validate_mail_server(address)
-        if address != self._typed_server:
-            self._typed_user = None
-        self._typed_server = address  # The default for a retry, so Enter keeps mail on.
+        if address != self._last_mail_server:
+            self._last_mail_user = None
+        self._last_mail_server = address  # The default for a retry, so Enter keeps mail on.
 
         if saved_url and saved_server and address == saved_address:
             user, password = self._ask_for_mail_login(saved_server, email)
@@ -296,20 +304,20 @@ class Questions:
         self, saved_server: MailServer | None, email: EmailAddress
     ) -> tuple[str, str]:
         """Prompt for user name and password; both are empty if the server needs no login."""
-        question = f"User name at the mail server, or {_NO_MAIL}"
+        question = f"User name at the mail server, or {_NO_LOGIN}"
         default_user = email.text
         if saved_server:
-            default_user = saved_server.user or _NO_MAIL
-        user = self._ask(question, "PPCFETCH_MAIL_URL", self._typed_user or default_user)
-        self._typed_user = user
-        if not user or user.lower() == _NO_MAIL:
+            default_user = saved_server.user or _NO_LOGIN
+        user = self._ask(question, "PPCFETCH_MAIL_URL", self._last_mail_user or default_user)
+        self._last_mail_user = user
+        if not user or user.lower() == _NO_LOGIN:
             return "", ""
         default = None
         if saved_server and saved_server.user == user:
             default = saved_server.password
         password = self._ask_secret("Password at the mail server", "PPCFETCH_MAIL_URL", default)
         if not password:
-            raise ConfigurationError(f"Give a password, or {_NO_MAIL} as the user name.")
+            raise ConfigurationError(f"Give a password, or {_NO_LOGIN} as the user name.")
         return user, password
 
     def _retry[T](self, attempt: Callable[[Mapping[str, str]], T]) -> T:

@@ -69,6 +69,7 @@ class NoAnswer(psycopg.OperationalError):
 class GuardedConnection(psycopg.Connection[Any]):
     """A connection that times out on a frozen server and leaves no session state in a pooler."""
 
+    # psycopg creates the instances, so these class attributes supply their initial values.
     max_silence: float = SHORT_TIMEOUT_SECONDS
     """The seconds without a response after which `NoAnswer` is raised."""
     waits_while_active = False
@@ -76,7 +77,7 @@ class GuardedConnection(psycopg.Connection[Any]):
     is_pooled = False
     """Whether the connection goes through a pooler, and so shares sessions with other clients."""
     channels: frozenset[str] = frozenset()
-    """The channels on which this connection has run LISTEN."""
+    """The channels on which this connection has run LISTEN; `notifications` keeps this set."""
     _transaction_settings_sql = b""
     """Behind a pooler, the statement that applies our settings to a transaction; else empty."""
     _server_started_at: object = None
@@ -101,7 +102,10 @@ class GuardedConnection(psycopg.Connection[Any]):
         return connection
 
     def cursor(self, *args: Any, **options: Any) -> Any:
-        """Return a cursor; behind a pooler, first give a new transaction its settings."""
+        """Return a cursor; behind a pooler, first give a new transaction its settings.
+
+        psycopg has no hook for the start of a transaction, but every statement needs a cursor.
+        """
         if self._transaction_settings_sql and not self.autocommit:
             starts_transaction = self.pgconn.transaction_status == TransactionStatus.IDLE
             if starts_transaction:
@@ -189,11 +193,12 @@ class GuardedConnection(psycopg.Connection[Any]):
 
     @contextmanager
     def _short_timeout(self) -> Iterator[None]:
-        previous, self.max_silence = self.max_silence, SHORT_TIMEOUT_SECONDS
+        usual_max_silence = self.max_silence
+        self.max_silence = SHORT_TIMEOUT_SECONDS
         self.autocommit = True
         yield  # No `finally` is needed: after an error, the pool discards the connection.
         self.autocommit = False
-        self.max_silence = previous
+        self.max_silence = usual_max_silence
 
     def _with_deadline[Result](self, steps: PQGen[Result], wait_state: Any) -> PQGen[Result]:
         """Wrap psycopg's I/O generator to raise NoAnswer after `max_silence`.

@@ -49,13 +49,35 @@ _PUBLISHING_TASKS = frozenset({"rebuilt", "admitted", "published"})
 _MAX_JOBS_AHEAD = 1000
 """The maximum number of jobs that are counted to find a job's queue position."""
 
-# A job may be what crashes workers if a run reported no outcome (`starts`), or if it was taken over
-# in the last hour: at least once if it is running, and otherwise twice.
+# Whether a job may be what crashes workers.
 _IS_SUSPECT = t"""
-jobs.starts > 0 OR (
+jobs.starts > 0  -- A run has reported no outcome.
+OR (
+    -- Or it was taken over in the last hour: at least once if it is running, and otherwise twice.
     SELECT count(*) FROM recoveries
     WHERE job_id = jobs.id AND recovered_at > now() - interval '1 hour'
 ) >= CASE jobs.state WHEN 'running' THEN 1 ELSE 2 END
+"""
+
+# The number of waiting jobs with an earlier round-robin turn.
+_JOBS_AHEAD_BEFORE_ADMISSION = t"""
+SELECT count(*) FROM (
+    SELECT FROM jobs AS other
+    WHERE other.pool = jobs.pool AND other.state = 'queued' AND NOT other.admitted
+        AND NOT other.needs_permit AND (other.turn, other.id) < (jobs.turn, jobs.id)
+    LIMIT {_MAX_JOBS_AHEAD:literal}
+) earlier
+"""
+
+# The number of admitted, queued jobs that became due earlier.
+_JOBS_AHEAD_AFTER_ADMISSION = t"""
+SELECT count(*) FROM (
+    SELECT id, due_at, state FROM jobs AS other
+    WHERE other.pool = jobs.pool AND other.state IN ('queued', 'running') AND other.admitted
+    ORDER BY other.id LIMIT {_MAX_JOBS_AHEAD:literal}
+) active
+WHERE active.state = 'queued' AND active.due_at <= statement_timestamp()
+    AND (active.due_at, active.id) < (jobs.due_at, jobs.id)
 """
 
 # One row per job, with its `JobView` columns and the inputs of its `Situation`.
@@ -65,26 +87,8 @@ SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() A
     CASE
         -- The forecast describes a wait for the rate limit, so no jobs are counted here.
         WHEN jobs.needs_permit THEN 0
-        -- Before admission, count the waiting jobs with an earlier round-robin turn.
-        WHEN jobs.state = 'queued' AND NOT jobs.admitted THEN (
-            SELECT count(*) FROM (
-                SELECT FROM jobs AS other
-                WHERE other.pool = jobs.pool AND other.state = 'queued' AND NOT other.admitted
-                    AND NOT other.needs_permit AND (other.turn, other.id) < (jobs.turn, jobs.id)
-                LIMIT {_MAX_JOBS_AHEAD:literal}
-            ) earlier
-        )
-        -- After admission, count the admitted, queued jobs that became due earlier.
-        WHEN jobs.state = 'queued' THEN (
-            SELECT count(*) FROM (
-                SELECT id, due_at, state FROM jobs AS other
-                WHERE other.pool = jobs.pool AND other.state IN ('queued', 'running')
-                    AND other.admitted
-                ORDER BY other.id LIMIT {_MAX_JOBS_AHEAD:literal}
-            ) active
-            WHERE active.state = 'queued' AND active.due_at <= statement_timestamp()
-                AND (active.due_at, active.id) < (jobs.due_at, jobs.id)
-        )
+        WHEN jobs.state = 'queued' AND NOT jobs.admitted THEN ({_JOBS_AHEAD_BEFORE_ADMISSION})
+        WHEN jobs.state = 'queued' THEN ({_JOBS_AHEAD_AFTER_ADMISSION})
         ELSE 0
     END AS ahead
 FROM jobs
@@ -129,23 +133,17 @@ def explain_jobs(
 
 
 def _read_job_row(engine: Engine, target: int | DomainName) -> Row[Any]:
-    job_id = None
-    domain = None
     if isinstance(target, DomainName):
-        domain = target.name
+        job_id = t"""(
+            SELECT job_id FROM fetches
+            WHERE domain = {target.name} ORDER BY state = 'active' DESC, id DESC LIMIT 1
+        )"""
         not_found = f"no job of {target} is stored"
     else:
-        job_id = target
+        job_id = t"CAST({target} AS bigint)"
         not_found = f"there is no job {target}"
     with translate_db_errors(), engine.connect() as connection:
-        job_query = t"""
-            {_JOB_STATUS_SQL}
-            WHERE jobs.id = coalesce(CAST({job_id} AS bigint), (
-                SELECT job_id FROM fetches
-                WHERE domain = {domain} ORDER BY state = 'active' DESC, id DESC LIMIT 1
-            ))
-        """
-        row = run_sql(connection, job_query).one_or_none()
+        row = run_sql(connection, t"{_JOB_STATUS_SQL} WHERE jobs.id = {job_id}").one_or_none()
     if row is None:
         raise NotFound(not_found)
     return row
@@ -172,6 +170,7 @@ def _explain_rows(
     sweep_errors = tuple(
         str(failure) for failure in read_failed_tasks(engine) if failure.name in _PUBLISHING_TASKS
     )
+    # `away` marks a server that is unreachable or refuses writes.
     server_outages = tuple(diagnosis for diagnosis in broken if diagnosis.away)
     situations = [
         Situation(
@@ -202,6 +201,7 @@ def _with_redis_state(
     owners = inspector.owners()  # Maps each worker's name, such as `bulk.1`, to its process.
     cooldown = inspector.shortest_cooldown(settings.egresses)
     liveness = read_liveness(engine, inspector) if owners else Liveness()
+    # A worker that is cut off is alive, but has lost its database session.
     dead = {name for name, process in owners.items() if (name, process) in liveness.dead}
     cut_off = {name for name, process in owners.items() if (name, process) in liveness.cut_off}
     alive = frozenset(owners.keys() - dead)
@@ -210,6 +210,7 @@ def _with_redis_state(
             situation,
             workers=sum(Keys.pool_of(name) is situation.job.pool for name in alive),
             message=inspector.where(situation.job.id),
+            # The job's `holder` is the name of the worker that has its lease.
             owner=owners.get(situation.job.holder or ""),
             cooldown=cooldown,
             is_holder_dead=situation.job.holder in dead,
@@ -231,7 +232,7 @@ def _waits_for_requests(job: JobView, *, needs_permit: bool) -> bool:
 
 def _budget_reason(pace: Pace) -> Reason | None:
     """Return why the provider's plan or the daily budget allows no request; None if both do."""
-    if pace.quota and pace.hold:
+    if pace.quota and pace.hold:  # `hold` is why the provider's quota allows no request now.
         diagnosis = diagnose_plan(pace.quota, is_automatic=False)
         return Reason(diagnosis.found, diagnosis.advice)
     if pace.per_day and not pace.left_today:

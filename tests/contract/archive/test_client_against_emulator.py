@@ -109,7 +109,7 @@ def archive(emulator: EmulatorServer) -> Iterator[ArchiveClient]:
 
 
 def client(server: EmulatorServer, deadline: timedelta = timedelta(seconds=30)) -> ArchiveClient:
-    return ArchiveClient(server.url, deadline=deadline, control=CONTROL, now=lambda: NOW)
+    return ArchiveClient(server.url, timeout=deadline, control=CONTROL, now=lambda: NOW)
 
 
 def walk(archive: ArchiveClient, query: Query) -> list[ArchivePage]:

@@ -59,7 +59,7 @@ def always(connection: Connection) -> None:
 
 def ads_of(address: str, deadline: timedelta = timedelta(seconds=30)) -> int:
     """Return how many ads a new client finds."""
-    with ArchiveClient(address, deadline=deadline) as archive:
+    with ArchiveClient(address, timeout=deadline) as archive:
         return len(archive.page(ASKED, None).ads)
 
 

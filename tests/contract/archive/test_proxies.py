@@ -168,7 +168,7 @@ def test_an_error_of_the_proxy_is_not_taken_for_one_of_the_archive(
     with running(speak) as (proxy,):
         parsed = parse_proxies(f"{scheme}://{USER}:wrong-{PASSWORD}@{proxy.name}")
         with (
-            ArchiveClient(emulator.url, proxies=parsed, deadline=soon) as archive,
+            ArchiveClient(emulator.url, proxies=parsed, timeout=soon) as archive,
             pytest.raises(ProxyFailed, match=why) as failed,
         ):
             archive.page(BUSY, None)
@@ -182,7 +182,7 @@ def test_a_tunnel_that_does_not_open_is_an_error_of_the_proxy(emulator, speak, w
     address = emulator.url.replace("http:", "https:")
     with (
         running(speak) as (proxy,),
-        ArchiveClient(address, proxies=parse_proxies(proxy.address()), deadline=soon) as archive,
+        ArchiveClient(address, proxies=parse_proxies(proxy.address()), timeout=soon) as archive,
         pytest.raises(ProxyFailed, match=why) as failed,
     ):
         archive.page(BUSY, None)

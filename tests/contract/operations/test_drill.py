@@ -9,7 +9,7 @@ from ppcfetch.checks.lifecycle.postgres.auto_pause import GuardedPauses, Release
 from ppcfetch.pool import Pool
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.connections import make_alarms
-from ppcfetch.wiring.drill import watch_database
+from ppcfetch.wiring.drill import database_alarm_callback
 from ppcfetch.wiring.site import open_site
 from tests.contract.notifications.test_receivers import receiver
 from tests.contract.operations.test_restore import mark_restored
@@ -78,7 +78,7 @@ def test_alarms_are_shown_but_not_sent(drill, commands):
 def test_a_database_that_goes_away_is_remembered_as_a_drill(drill, commands):
     with receiver() as (url, received):
         settings = load_settings(alarm_url=url).model_copy(update={"lease_seconds": 0.001})
-        note = watch_database(drill, commands.redis, settings)
+        note = database_alarm_callback(drill, commands.redis, settings)
 
         def go_away():
             note("it is down")

@@ -164,7 +164,7 @@ def test_a_response_that_drips_ends_at_the_deadline(source, server):
     )
 
     with (
-        client_of(source.name, server.url, deadline=timedelta(seconds=0.3)) as client,
+        client_of(source.name, server.url, timeout=timedelta(seconds=0.3)) as client,
         pytest.raises(ArchiveUnavailable, match="in time"),
     ):
         client.page(Query(SHOP), None)

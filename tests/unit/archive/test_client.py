@@ -129,7 +129,7 @@ def test_the_deadline_covers_the_control_query_as_well() -> None:
 
 def test_without_time_left_nothing_is_sent() -> None:
     script = Script([ROWS])
-    archive = ArchiveClient(URL, connect=script.connect, deadline=timedelta(0))
+    archive = ArchiveClient(URL, connect=script.connect, timeout=timedelta(0))
 
     with pytest.raises(ArchiveUnavailable, match="no time was left"):
         archive.page(ASKED, None)
