@@ -74,7 +74,7 @@ def read_brand_uses(
         targets &= set(only)
     verdicts = _read_verdicts(connection, options, targets)
 
-    # Begin with the findings of the brand alerts.
+    # Begin with the findings of the brand alerts, except own accounts and partners.
     uses = {}
     for target, finding in findings.items():
         if target in targets and verdicts.get(target) in {None, Verdict.OTHER}:
@@ -103,7 +103,13 @@ def read_brand_uses(
     named_uses = [
         replace(use, name=unique_names.get(use.target, use.name)) for use in uses.values()
     ]
-    return sorted(named_uses, key=lambda use: (not use.ads, not use.is_other, -use.ads, use.target))
+    return sorted(named_uses, key=_most_serious_first)
+
+
+def _most_serious_first(use: BrandUse) -> tuple[bool, bool, int, str]:
+    has_only_a_name = use.ads == 0
+    is_unconfirmed = not use.is_other
+    return has_only_a_name, is_unconfirmed, -use.ads, use.target
 
 
 def _read_new_advertisers(connection: Connection, options: ReportOptions) -> set[str]:
@@ -190,7 +196,7 @@ def _read_findings(connection: Connection, options: ReportOptions) -> dict[str, 
             AND brand_alerts.id IN ({_alerts_sql(options)})
             AND review IN {UNCLEARED_SQL}
             AND (ad_summary.ads > 0 OR (named IS NOT NULL AND finding.found_at < {period_end}))
-        ORDER BY ad_summary.ads, review = 'other'
+        ORDER BY ad_summary.ads, review = 'other'  -- The strongest evidence comes last.
     """
     findings = {}
     for row in run_sql(connection, select_findings):
@@ -249,7 +255,6 @@ def _alerts_sql(options: ReportOptions) -> Template:
     A user's alerts are paused while the user is only a guest. A link that the user has already sent
     keeps its findings all the same.
     """
-    is_sent_link = options.sent_at is not None
-    if is_sent_link:
+    if options.is_sent:
         return alerts_including_paused_sql(options.user_id)
     return user_alerts_sql(options.user_id)

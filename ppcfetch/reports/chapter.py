@@ -45,28 +45,28 @@ class PeriodAdvertiser:
     """The name, plus part of the ID if it is ambiguous; just the ID if it is hidden or unknown."""
     verdict: Verdict | None
     ads: int
-    new: int
+    new_ads: int
     first_shown: datetime | None
     may_be_earlier: bool
     """Whether some ads have no start date, so that `first_shown` may be too late."""
-    is_new: bool
+    is_newcomer: bool
 
 
 @dataclass(frozen=True, slots=True)
 class Chapter:
     """A domain's advertisers and example ads in a period."""
 
-    payers: Sequence[PeriodAdvertiser]
+    advertisers: Sequence[PeriodAdvertiser]
     """The advertisers: those classed as somebody else first, then newcomers, then by ad count."""
-    new: Sequence[StoredAd]
+    new_ads: Sequence[StoredAd]
     """Distinct ads that began in the period and whose content is known."""
-    continuing: Sequence[StoredAd]
+    continuing_ads: Sequence[StoredAd]
     """Distinct ads that began before the period, the longest-running first."""
-    looked_at: int
+    sampled_ads: int
     """How many of the period's ads were sampled."""
     with_words: int
     """How many of the sampled ads have known text."""
-    twins: Mapping[str, str] = field(default_factory=dict, hash=False)
+    unique_names: Mapping[str, str] = field(default_factory=dict, hash=False)
     """Unambiguous display names for advertisers that share a name, by advertiser ID."""
 
 
@@ -91,24 +91,24 @@ def read_chapter(
             name=unique_names.get(row.advertiser_id) or row.name or row.advertiser_id,
             verdict=accounts[domain.name, row.advertiser_id].verdict,
             ads=row.active,
-            new=row.new,
+            new_ads=row.new,
             first_shown=row.first_shown,
             may_be_earlier=row.has_undated_ads,
-            is_new=row.advertiser_id in newcomers,
+            is_newcomer=row.advertiser_id in newcomers,
         )
         for row in advertiser_rows
     ]
-    advertisers.sort(key=lambda entry: (entry.verdict is not Verdict.OTHER, not entry.is_new))
+    advertisers.sort(key=lambda entry: (entry.verdict is not Verdict.OTHER, not entry.is_newcomer))
 
     totals = example_rows[0]
     ad_rows = [row for row in example_rows if row.creative_id is not None]
     return Chapter(
-        payers=advertisers,
-        new=_distinct_ads([row for row in ad_rows if row.is_new]),
-        continuing=_distinct_ads([row for row in ad_rows if not row.is_new]),
-        looked_at=totals.sampled_ads,
+        advertisers=advertisers,
+        new_ads=_distinct_ads([row for row in ad_rows if row.is_new]),
+        continuing_ads=_distinct_ads([row for row in ad_rows if not row.is_new]),
+        sampled_ads=totals.sampled_ads,
         with_words=totals.ads_with_words,
-        twins=unique_names,
+        unique_names=unique_names,
     )
 
 

@@ -58,7 +58,7 @@ class CurrentOffer:
     written: str
     """The amount as written in the ad; may be empty."""
     since: date | None
-    """The offer's first day, going back over gaps of up to 30 days not reported as an end."""
+    """When the offer began. A pause of up to 30 days is ignored, unless reported as an ending."""
     is_inferred: bool
     """Whether `since` predates the domain's first check, and so is only an ad's start date."""
     rank: int = 1
@@ -127,10 +127,12 @@ class Shop:
             cost = entry.value or Decimal(0)
             if benefit != Benefit.PRICE:
                 cost = -cost  # A price is better if it is low, but a discount if it is big.
+            # `rank` counts within a unit. The other keys order the equally ranked offers.
             return entry.rank, entry.value is None, -entry.offer.ads, cost, entry.offer.headline
 
         offers = [entry for entry in self.offers if entry.benefit == benefit]
         shown = sorted(offers, key=best_first)[:most]
+        # Group them by unit, those without an amount last. Each group stays in its order.
         shown.sort(key=lambda entry: (entry.value is None, entry.unit))
         return shown, self.counts.get(benefit, len(offers)) - len(shown)
 
@@ -145,7 +147,7 @@ def read_main_offers(
 ) -> Sequence[Shop]:
     """Return a shop for each domain, with up to `limit` offers of each benefit."""
     shops = load_shops(selection, domains, selection.most_advertised(domains, limit))
-    return _mark_other_offers(selection, shops)
+    return _note_third_party_offers(selection, shops)
 
 
 def read_shops_of_report(connection: Connection, report: Report) -> Sequence[Shop]:
@@ -166,16 +168,16 @@ def read_shops_of_report(connection: Connection, report: Report) -> Sequence[Sho
             pins[pinned_row.domain, pinned_row.topic] = pin
     for row in _select_top_offers(selection, domains, options):
         rows[row.domain, row.topic] = row
-    shops = _mark_other_offers(selection, load_shops(selection, domains, list(rows.values())))
+    shops = _note_third_party_offers(selection, load_shops(selection, domains, list(rows.values())))
 
     # Apply the author's names and pins.
     names = {**options.edits.names, options.client.name: options.client_name}
     edited_shops = []
     for shop in shops:
         offers = []
-        for current in shop.offers:
-            pin = pins.get((shop.domain.name, current.offer.topic), "")
-            offers.append(replace(current, pin=pin))
+        for entry in shop.offers:
+            pin = pins.get((shop.domain.name, entry.offer.topic), "")
+            offers.append(replace(entry, pin=pin))
         name = names.get(shop.domain.name) or shop.name
         edited_shops.append(replace(shop, name=name, offers=tuple(offers)))
     return edited_shops
@@ -208,14 +210,14 @@ def _select_top_offers(
 def _drop_rare_offers(rows: Sequence[CurrentOfferRow]) -> list[CurrentOfferRow]:
     """In a large catalogue, keep only offers with at least half the ads of the top offer."""
     max_ads: dict[tuple[str, str, bool], int] = {}
-    kept = []
+    common_rows = []
     for row in rows:
         # The rows are sorted by descending ad count, so the first of a group has its maximum.
         group = (row.domain, row.benefit, row.is_doubted)
         max_ads.setdefault(group, row.ads)
         if row.offers_with_benefit <= _CATALOGUE_THRESHOLD or 2 * row.ads >= max_ads[group]:
-            kept.append(row)
-    return kept
+            common_rows.append(row)
+    return common_rows
 
 
 def find_offers(
@@ -226,7 +228,7 @@ def find_offers(
         connection, [domain], options.period, options.user_id, clients=[options.client]
     )
     rows = selection.search(domain, words=words, limit=_MAX_SEARCH_RESULTS)
-    [shop] = _mark_other_offers(selection, load_shops(selection, [domain], rows))
+    [shop] = _note_third_party_offers(selection, load_shops(selection, [domain], rows))
     omitted = rows[0].total_matches - len(rows) if rows else 0
     return shop.offers, omitted
 
@@ -237,10 +239,10 @@ def load_shops(
     """Return a shop for each domain, and load the ad text of its offers among `rows`."""
     confirmed_rows = [row for row in rows if not row.is_doubted]
     offers = offers_from_rows(selection, confirmed_rows, current=rows)
-    return build_shops(selection.connection, domains, selection.period, current=rows, offers=offers)
+    return build_shops(selection.connection, domains, selection.period, rows=rows, offers=offers)
 
 
-def _mark_other_offers(selection: OfferSelection, shops: Sequence[Shop]) -> list[Shop]:
+def _note_third_party_offers(selection: OfferSelection, shops: Sequence[Shop]) -> list[Shop]:
     with_others = selection.domains_with_other_offers([shop.domain for shop in shops])
     return [replace(shop, has_other_offers=shop.domain.name in with_others) for shop in shops]
 
@@ -250,16 +252,16 @@ def build_shops(
     domains: Sequence[DomainName],
     period: ReportPeriod,
     *,
-    current: Iterable[CurrentOfferRow] = (),
+    rows: Iterable[CurrentOfferRow] = (),
     offers: Iterable[Offer] = (),
 ) -> Sequence[Shop]:
-    """Return a shop for each domain, from the `current` rows and their already loaded `offers`."""
+    """Return a shop for each domain, from `rows` and the `offers` already loaded for them."""
     names = read_brand_names(connection, domains)
     checks = _read_checked_domains(connection, domains, period)
     tracked_since = read_tracking_began(connection, domains)
     offers_by_topic = {(offer.domain.name, offer.topic): offer for offer in offers}
     rows_by_domain = defaultdict(list)
-    for row in current:
+    for row in rows:
         rows_by_domain[row.domain].append(row)
 
     shops = []
@@ -333,10 +335,10 @@ def _with_offers(
         _benefit, value, unit, written = measure_terms(offer.terms)
         since = offer.run.since
         is_inferred = since is None or shop.tracked_since is None or since < shop.tracked_since
-        current = CurrentOffer(offer, benefit, value, unit, written, since, is_inferred, row.rank)
+        entry = CurrentOffer(offer, benefit, value, unit, written, since, is_inferred, row.rank)
         if offer.last_day < recent_from:
-            current = replace(current, last_seen=offer.last_day)
-        current_offers.append(current)
+            entry = replace(entry, last_seen=offer.last_day)
+        current_offers.append(entry)
 
     return replace(
         shop,

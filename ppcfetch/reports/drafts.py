@@ -34,6 +34,7 @@ class ReportDraft:
     period: ReportPeriod
     comment: str
     ticked: frozenset[str]
+    """The keys of the form's field `confirmed`. Drafts are stored as JSON under these names."""
     edits: Edits
 
     @classmethod
@@ -75,24 +76,21 @@ class SavedDraft:
         A draft for "this month" written on 10 May (1 to 10 May) still applies to 1 to 12 May.
         """
         period = self.draft.period
-        is_same_kind = (_is_30_days(period) and _is_30_days(later)) or (
-            period.first == later.first and _is_month_so_far(later)
-        )
-        return (
-            is_same_kind
-            and is_rolling(period, self.edited_on)
-            and period.last < later.last <= self.edited_on + _MAX_CARRY_OVER_AGE
-        )
+        are_both_30_days = _is_30_days(period) and _is_30_days(later)
+        is_same_month = period.first == later.first and _is_month_so_far(later)
+        if not (are_both_30_days or is_same_month):
+            return False
+        if not is_rolling(period, self.edited_on):
+            return False  # The period was already fixed in the past when the draft was written.
+        return period.last < later.last <= self.edited_on + _MAX_CARRY_OVER_AGE
 
 
 def is_rolling(period: ReportPeriod, today: date) -> bool:
     """Return whether a period is rolling: "the last 30 days" or "this month" as of a recent day."""
-    is_past_month = _is_whole_month(period) and period.last < today
-    return (
-        (_is_30_days(period) or _is_month_so_far(period))
-        and period.last >= today - _MAX_CARRY_OVER_AGE
-        and not is_past_month
-    )
+    if _is_whole_month(period) and period.last < today:
+        return False  # A finished month stays as it is, even if it has 30 days.
+    ended_recently = period.last >= today - _MAX_CARRY_OVER_AGE
+    return ended_recently and (_is_30_days(period) or _is_month_so_far(period))
 
 
 def draft_for(period: ReportPeriod, saved: Sequence[SavedDraft], today: date) -> ReportDraft | None:
@@ -110,31 +108,36 @@ def draft_to_evict(saved: Sequence[SavedDraft]) -> ReportDraft:
 
     Prefer a draft that is empty or was carried over to a later period; otherwise take the oldest.
     """
+    for entry in reversed(saved):
+        if not entry.draft.fields:
+            return entry.draft
+        was_carried_over = any(entry.carries_over_to(other.draft.period) for other in saved)
+        if was_carried_over and not _is_whole_month(entry.draft.period):
+            return entry.draft
+    return saved[-1].draft
 
-    def is_redundant(entry: SavedDraft) -> bool:
-        has_successor = any(entry.carries_over_to(other.draft.period) for other in saved)
-        return not entry.draft.fields or (has_successor and not _is_whole_month(entry.draft.period))
 
-    return next(filter(is_redundant, reversed(saved)), saved[-1]).draft
-
-
-def merge_fields(saved: Fields, was: Fields, now: Fields) -> tuple[Fields, Fields]:
-    """Three-way merge: apply the changes between `was` and `now` to the `saved` fields.
+def merge_fields(saved: Fields, rendered: Fields, submitted: Fields) -> tuple[Fields, Fields]:
+    """Three-way merge: apply the changes from `rendered` to `submitted` to the `saved` fields.
 
     Return the merged fields, and the saved texts that were overwritten without having been shown.
     """
-    merged, replaced = dict(saved), {}
-    for field in sorted({*was, *now}):
-        theirs, before, ours = (version.get(field, "") for version in (saved, was, now))
+    merged = dict(saved)
+    overwritten = {}
+    for field in sorted({*rendered, *submitted}):
+        saved_value = saved.get(field, "")
+        old_value = rendered.get(field, "")
+        new_value = submitted.get(field, "")
         if field in SET_FIELDS:
-            old, new = set(before.split()), set(ours.split())
-            removed, added = old - new, new - old
-            merged[field] = join_keys((set(theirs.split()) - removed) | added)
-        elif ours != before:
-            merged[field] = ours
-            if is_text(field) and theirs != before and theirs not in ours:
-                replaced[field] = theirs
-    return without_empty(merged), replaced
+            old_keys, new_keys = set(old_value.split()), set(new_value.split())
+            removed, added = old_keys - new_keys, new_keys - old_keys
+            merged[field] = join_keys((set(saved_value.split()) - removed) | added)
+        elif new_value != old_value:
+            merged[field] = new_value
+            # Nothing is lost if the new text contains the saved one.
+            if is_text(field) and saved_value != old_value and saved_value not in new_value:
+                overwritten[field] = saved_value
+    return without_empty(merged), overwritten
 
 
 def is_text(field: str) -> bool:

@@ -160,6 +160,7 @@ def _read_past_ad_counts(
     is_average = not is_short_period(period.first, period.last)
     ad_counts = {}
     for name, activity in read_each_activity(connection, domains):
+        # `compare` gives the average for a period that is over, and otherwise the last count.
         comparison = compare(activity, period.first, period.last, is_over=is_average)
         ad_counts[name] = comparison.ads or 0
     return ad_counts
@@ -292,9 +293,9 @@ def _ads_in_period(
     ads: Sequence[StoredAd], domain: DomainName, period: ReportPeriod
 ) -> list[StoredAd]:
     """Return a domain's ads among `ads`, except those that ended before the period."""
-    kept = []
+    in_period = []
     for stored in ads:
         last_shown = stored.ad.last_shown
         if stored.domain == domain and (last_shown is None or last_shown >= period.start):
-            kept.append(stored)
-    return kept
+            in_period.append(stored)
+    return in_period

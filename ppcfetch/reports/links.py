@@ -53,7 +53,7 @@ class ReportLink:
 
 
 @dataclass(frozen=True, slots=True)
-class _OpenedLink:
+class OpenedLink:
     """A link's stored page, with the removals and corrections since the link was created."""
 
     author: int
@@ -148,7 +148,7 @@ class ReportLinks:
             edits = without_hidden_names(connection, row.list_id, options.edits)
             return replace(options, edits=edits)
 
-    def open(self, secret: str) -> _OpenedLink | None:
+    def open(self, secret: str) -> OpenedLink | None:
         """Return a link's corrected page; None for a legacy link, or where `find` returns None."""
         with translate_db_errors(), self._engine.connect() as connection:
             row = _read_link(connection, secret)
@@ -186,9 +186,9 @@ def _insert_link(connection: Connection, options: ReportOptions) -> int | None:
     """Store a link's options and return its ID; None if the author has too many links."""
     notes = json.dumps({ad.id: ad.note for ad in options.saved})
     # A null in `ticked` or `edits` marks a report in an older layout; see `_options_from_row`.
-    ticked = None
+    confirmed = None
     if options.confirmed is not None:
-        ticked = sorted(options.confirmed)
+        confirmed = sorted(options.confirmed)
     edits = None
     if options.is_concise:
         edits = msgspec.json.encode(options.edits, order="sorted").decode()
@@ -208,7 +208,7 @@ def _insert_link(connection: Connection, options: ReportOptions) -> int | None:
             {options.title}, {options.sender}, {options.client_name}, {options.comment},
             {options.with_changes}, {options.with_volume_changes},
             CAST({notes} AS jsonb), CAST({sorted(options.findings)} AS text[]),
-            CAST({sorted(options.unticked)} AS text[]), CAST({ticked} AS text[]),
+            CAST({sorted(options.unticked)} AS text[]), CAST({confirmed} AS text[]),
             CAST({edits} AS jsonb)
         WHERE (
             SELECT count(*) FROM reports
@@ -225,7 +225,7 @@ def _read_link(connection: Connection, secret: str) -> Row[Any] | None:
         FROM reports
         JOIN users ON users.id = reports.user_id AND users.disabled_at IS NULL
         WHERE sha256(decode(secret, 'escape')) = {token_hash(secret)}
-            AND list_id IN (SELECT id FROM ({visible_lists_sql(t"reports.user_id")}) seen)
+            AND list_id IN (SELECT id FROM ({visible_lists_sql(t"reports.user_id")}) visible_lists)
     """
     return run_sql(connection, query).one_or_none()
 
@@ -271,7 +271,7 @@ def _read_affected_links(connection: Connection, list_id: int, user_id: int) -> 
     return run_sql(connection, query).all()
 
 
-def _open_link(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
+def _open_link(connection: Connection, link: Row[Any]) -> OpenedLink | None:
     query = t"""
         SELECT markup, texts, moves, style, ARRAY(
             SELECT hash FROM report_pictures JOIN pictures ON hash = picture
@@ -288,7 +288,7 @@ def _open_link(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
     invalid = read_invalid_parts(connection, options, page, reported_kinds=stored.moves)
     redacted_texts = redact_stored_page(HiddenDomains(connection, options), page.texts)
     page, corrections = correct_page(replace(page, texts=redacted_texts), invalid)
-    return _OpenedLink(
+    return OpenedLink(
         author=link.user_id,
         page=page,
         style=stored.style,
@@ -330,9 +330,9 @@ def _options_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> ReportOpt
     rivals = None
     if row.rivals is not None:
         rivals = tuple(DomainName(name) for name in row.rivals)
-    ticked = None
+    confirmed = None
     if row.ticked is not None:
-        ticked = frozenset(row.ticked)
+        confirmed = frozenset(row.ticked)
 
     return ReportOptions(
         user_id=row.user_id,
@@ -350,7 +350,7 @@ def _options_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> ReportOpt
         findings=frozenset(row.findings),
         client_name=row.client_name,
         unticked=frozenset(row.unticked),
-        confirmed=ticked,
+        confirmed=confirmed,
         edits=msgspec.convert(row.edits or {}, Edits),
         is_concise=row.edits is not None,
     )

@@ -61,6 +61,7 @@ class OfferStep:
     """When the amount was last shown, but no later than the start of the next step."""
     creative_id: str
     is_doubted: bool
+    """Whether OCR may have misread the amount."""
     has_start: bool
     """Whether `first_day` is when the amount began, rather than just when its ad did."""
     has_rough_start: bool = False
@@ -161,6 +162,21 @@ def _read_sightings(
     domains, advertiser_ids, creative_ids, topics = map(list, zip(*offers, strict=True))
     # An unknown `first_day` is stored as '-infinity', and `last_day` is 'infinity' while the ad
     # still shows the offer.
+    ad_last_shown = t"""
+        SELECT {archive_day_sql(t"last_shown")}
+        FROM ads
+        WHERE ads.domain = requested.domain
+            AND ads.advertiser_id = requested.advertiser_id
+            AND ads.creative_id = offer_ads.creative_id
+    """
+    end_of_run = t"""
+        SELECT max(last_day)
+        FROM offer_runs
+        WHERE domain = requested.domain
+            AND topic = requested.topic
+            AND advertiser_id = requested.advertiser_id
+            AND first_day <= in_this_ad.first_day
+    """
     select_sightings = t"""
         SELECT requested.*, in_this_ad.phrase_id,
             nullif(in_this_ad.first_day, '-infinity') AS first_day, in_any_ad.last_day
@@ -182,27 +198,15 @@ def _read_sightings(
         ) in_this_ad
         CROSS JOIN LATERAL (
             -- The last day on which any of the advertiser's ads showed that phrase.
-            SELECT coalesce(nullif(last_day, 'infinity'), greatest(first_day, (
-                SELECT {archive_day_sql(t"last_shown")}
-                FROM ads
-                WHERE ads.domain = requested.domain
-                    AND ads.advertiser_id = requested.advertiser_id
-                    AND ads.creative_id = offer_ads.creative_id
-            ))) AS last_day
+            SELECT coalesce(nullif(last_day, 'infinity'), greatest(first_day, ({ad_last_shown})))
+                AS last_day
             FROM offer_ads
             WHERE domain = requested.domain
                 AND topic = requested.topic
                 AND advertiser_id = requested.advertiser_id
                 AND phrase_id = in_this_ad.phrase_id
                 -- If the offer ended and came back later, its return does not count.
-                AND last_day <= (
-                    SELECT max(last_day)
-                    FROM offer_runs
-                    WHERE domain = requested.domain
-                        AND topic = requested.topic
-                        AND advertiser_id = requested.advertiser_id
-                        AND first_day <= in_this_ad.first_day
-                )
+                AND last_day <= ({end_of_run})
             ORDER BY offer_ads.last_day DESC
             LIMIT 1
         ) in_any_ad
@@ -247,7 +251,8 @@ def _read_change_ids(
     """Return one row per offer and change in the period that involves its ad or its phrase."""
     domains, advertiser_ids, creative_ids, topics = map(list, zip(*sightings, strict=True))
     phrase_ids = [sighting.phrase_id for sighting in sightings.values()]
-    # Events have the same `wording` if their texts differ only in the amount.
+    # For each of the `changes` below, this finds the other steps of the same chart. Events have the
+    # same `wording` if their texts differ only in the amount.
     select_related_ids = t"""
         SELECT id
         FROM events
@@ -325,22 +330,24 @@ def _build_steps(
 
     They go back only until an amount is missing or in another currency.
     """
-    steps = [final_step]
+    later_steps = []  # The newest first.
+    step = final_step
     for event in reversed(history):
-        # This change began the oldest step that we have so far, and ended the step before it.
-        steps[0] = replace(
-            steps[0],
+        # This change began `step`, and ended the step before it.
+        step = replace(
+            step,
             first_day=event.day,
-            last_day=max(event.day, steps[0].last_day),
+            last_day=max(event.day, step.last_day),
             is_doubted=event.is_doubted,
             has_start=True,
-            has_rough_start=event.is_day_approximate,
+            has_rough_start=event.has_rough_day,
         )
         previous_step = _step_before(event, phrases, period)
         if previous_step is None or previous_step.amount.currency != final_step.amount.currency:
             break
-        steps.insert(0, previous_step)
-    return steps
+        later_steps.append(step)
+        step = previous_step
+    return [step, *reversed(later_steps)]
 
 
 def _step_before(event: Event, phrases: _Phrases, period: ReportPeriod) -> OfferStep | None:

@@ -55,7 +55,7 @@ class ListOffers:
 
     roles: Roles
     offers: Sequence[Offer]
-    left_out: int
+    skipped_domains: int
     """How many domains were skipped because the list has more than `MAX_COMPARED`."""
     shops: Sequence[Shop] = ()
     """The domains' offers at the period's end, clients first; up to `_MAX_CHARTS` in overviews."""
@@ -73,7 +73,7 @@ class ListOffers:
     # Totals and charts. These fields are set only if just the top offers were loaded.
     count: int = 0
     """The total number of offers in the period, which is the row count of the export."""
-    more: int = 0
+    more_offers: int = 0
     """How many further offers could be listed, not counting those replaced by a later offer."""
     rival_change_counts: Mapping[OfferState, int] = field(default_factory=dict)
     """How many of the rivals' offers had a major change, by state."""
@@ -109,7 +109,7 @@ def compared_domains(roles: Roles) -> Sequence[DomainName]:
     return [*roles.clients, *roles.rivals][:MAX_COMPARED]
 
 
-def _count_left_out(roles: Roles) -> int:
+def _count_skipped(roles: Roles) -> int:
     return len(roles.clients) + len(roles.rivals) - len(compared_domains(roles))
 
 
@@ -122,7 +122,7 @@ def read_list_offers(
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
     current = selection.most_advertised(domains, limit=None)
     offers = read_all_offers(selection, current)
-    shops = build_shops(connection, domains, period, current=current, offers=offers)
+    shops = build_shops(connection, domains, period, rows=current, offers=offers)
 
     coverages = read_offer_coverage(connection, domains, period).values()
     extents = read_extents(connection, domains).values()
@@ -133,7 +133,7 @@ def read_list_offers(
     return ListOffers(
         roles,
         offers,
-        _count_left_out(roles),
+        _count_skipped(roles),
         shops,
         is_incomplete=run_sql(connection, has_queued_offers).scalar_one(),
         partial_domains=sum(extent.is_lower_bound for extent in extents),
@@ -153,7 +153,7 @@ def _read_top_offers(
     shops = read_main_offers(selection, domains[:_MAX_CHARTS], MAIN_OFFERS_PER_BENEFIT)
     rows = selection.most_newsworthy(limit, roles.rivals)
     if not rows:
-        return ListOffers(roles, (), _count_left_out(roles), shops)
+        return ListOffers(roles, (), _count_skipped(roles), shops)
 
     offers = offers_from_rows(selection, [row for row in rows if row.is_listable])
     first_days = {OfferInAd(*offer.ad_key, offer.topic): offer.first_day for offer in offers}
@@ -163,10 +163,10 @@ def _read_top_offers(
     return ListOffers(
         roles,
         offers,
-        _count_left_out(roles),
+        _count_skipped(roles),
         shops,
         count=totals.total_offers,
-        more=totals.total_listable - len(offers),
+        more_offers=totals.total_listable - len(offers),
         rival_change_counts={
             OfferState(state): count for state, count in changes_of_rivals.items()
         },

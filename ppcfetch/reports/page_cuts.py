@@ -70,7 +70,7 @@ class _Cut(NamedTuple):
     """The text to remove from a row whose opening claim is still valid."""
 
     phrases: Sequence[str]
-    later_changes: str
+    withdrawn_tail: str
     """The end of the sentence, such as " for four days", if that reports a withdrawn change."""
 
     def occurs_in(self, text: str) -> bool:
@@ -81,19 +81,19 @@ def cut_from_sentences(body: HtmlElement, claims: Mapping[str, ReportedClaim]) -
     """Remove the withdrawn claims from a page, in place. `claims` is keyed by dependency."""
     withdrawn = {dependency: claim for dependency, claim in claims.items() if claim.withdrawn_on}
     surviving_rows, dropped_rows = _plan_rows(body, claims)
-    examples = set(body.xpath(EXAMPLES_XPATH))
+    examples = set(body.xpath(EXAMPLES_XPATH))  # Sample ads, and entries in the table of offers.
 
     for part in body.findall(".//*[@data-rests-on]"):
         dependencies = element_dependencies(part)
-        lost = dependencies & withdrawn.keys()
-        if not lost:
+        withdrawn_keys = dependencies & withdrawn.keys()
+        if not withdrawn_keys:
             continue
         is_example = part in examples
-        if is_example and all(withdrawn[key].kind in ENDING_KINDS for key in lost):
+        if is_example and all(withdrawn[key].kind in ENDING_KINDS for key in withdrawn_keys):
             continue  # An ad or offer is still a true example if only its ending is withdrawn.
         if dependencies in surviving_rows and not is_example:
             _shorten_row(part, surviving_rows[dependencies])
-        elif _must_drop(dependencies, lost, surviving_rows, dropped_rows):
+        elif _must_drop(dependencies, withdrawn_keys, surviving_rows, dropped_rows):
             part.drop_tree()
 
     for claim in withdrawn.values():
@@ -129,24 +129,25 @@ def _plan_rows(
 
 def _must_drop(
     dependencies: frozenset[str],
-    lost: Collection[str],
+    withdrawn_keys: Collection[str],
     surviving_rows: Collection[_RowKey],
     dropped_rows: Collection[_RowKey],
 ) -> bool:
-    """Return whether an element must go because its `lost` dependencies are withdrawn.
+    """Return whether an element, such as a total, must go because of its withdrawn dependencies.
 
     A total lists all dependencies of the rows that it counts. It is still right if those rows were
-    only shortened. It is wrong if one was dropped, or if it counted a lost claim that has no row.
+    only shortened. It is wrong if one was dropped, or if a withdrawn claim has no such row.
     """
-    counts_dropped_row = any(dependencies.issuperset(row) for row in dropped_rows)
+    # An element counts a row if it lists all of that row's dependencies.
+    counts_dropped_row = any(row <= dependencies for row in dropped_rows)
     if counts_dropped_row and dependencies not in surviving_rows:
         return True
 
-    in_counted_rows: set[str] = set()
+    keys_of_shortened_rows: set[str] = set()
     for row in surviving_rows:
-        if dependencies.issuperset(row):
-            in_counted_rows.update(row)
-    return not in_counted_rows.issuperset(lost)
+        if row <= dependencies:
+            keys_of_shortened_rows.update(row)
+    return any(key not in keys_of_shortened_rows for key in withdrawn_keys)
 
 
 def _read_main_quotation(row: HtmlElement) -> tuple[str, str]:
@@ -184,21 +185,25 @@ def _row_survives(row: HtmlElement, claims: Sequence[ReportedClaim]) -> bool:
 
 
 def _plan_cut(row: HtmlElement, withdrawn: Sequence[ReportedClaim]) -> _Cut:
-    """Return the text to cut from a surviving row."""
+    """Return the text to cut from a surviving row.
+
+    In `Oak advertised “Free Delivery” for four days; it added “Sale”`, the first quotation is the
+    main one. A withdrawn ending takes " for four days" with it, and "Sale" takes its own clause.
+    """
     main_quotation, text_after = _read_main_quotation(row)
     text_after = text_after.partition(_PAID_FOR)[0]
     later_clauses = text_after.partition(";")[2]
     clauses_and_details = " ".join([later_clauses, *row.xpath("details//text()")])
 
     phrases = []
-    later_changes = ""
+    withdrawn_tail = ""
     for claim in withdrawn:
         if not contains_phrase(main_quotation, claim.phrase):
             phrases.append(claim.phrase)
         # If no clause or detail quotes the claim, it must be a later change to the main offer.
         if claim.kind in ENDING_KINDS or not contains_phrase(clauses_and_details, claim.phrase):
-            later_changes = _FIRST_CHANGE_PATTERN.sub("", text_after, count=1)
-    return _Cut(phrases, later_changes)
+            withdrawn_tail = _FIRST_CHANGE_PATTERN.sub("", text_after, count=1)
+    return _Cut(phrases, withdrawn_tail)
 
 
 def _shorten_row(part: HtmlElement, cut: _Cut) -> None:
@@ -225,7 +230,7 @@ def _shorten_text(text: str, cut: _Cut) -> str:
         return match[0]
 
     sentence, paid_for, advertiser = text.partition(_PAID_FOR)
-    sentence = sentence.replace(cut.later_changes, "")
+    sentence = sentence.replace(cut.withdrawn_tail, "")
     sentence = _LATER_CLAUSE_PATTERN.sub(shorten_clause, sentence)
     return sentence + paid_for + advertiser
 

@@ -60,7 +60,7 @@ class FormKey:
     list_id: int
     client: DomainName
     period: ReportPeriod
-    linked: ReportDraft | None = None
+    draft_of_link: ReportDraft | None = None
     """The draft in the period's latest shared link, used if the period has no saved draft."""
 
 
@@ -91,10 +91,10 @@ class SavedForm:
 
 @dataclass(frozen=True, slots=True)
 class FormEdit:
-    """One form submission: the fields as rendered (`was`) and as submitted (`now`)."""
+    """One form submission: the fields as the page showed them, and as the author sent them."""
 
-    was: Fields
-    now: Fields
+    rendered: Fields
+    submitted: Fields
     untick: Collection[str] = ()
     retick: Collection[str] = ()
     discard: str = ""
@@ -105,7 +105,7 @@ class FormEdit:
     @property
     def is_empty(self) -> bool:
         """Whether there is nothing to save."""
-        return self.was == self.now and not (self.untick or self.retick or self.discard)
+        return self.rendered == self.submitted and not (self.untick or self.retick or self.discard)
 
 
 def read_form(connection: Connection, key: FormKey) -> SavedForm:
@@ -119,7 +119,7 @@ def read_form(connection: Connection, key: FormKey) -> SavedForm:
     drafts = _read_drafts(connection, key)
     fields = edit_fields(read_presets(connection, key.list_id, key.user_id))
 
-    draft = draft_for(key.period, drafts, archive_today()) or key.linked
+    draft = draft_for(key.period, drafts, archive_today()) or key.draft_of_link
     if draft:
         fields |= _draft_fields(draft, can_edit=_can_edit(connection, key))
 
@@ -135,38 +135,48 @@ def read_form(connection: Connection, key: FormKey) -> SavedForm:
     rivals = read_named_rivals(connection, key.list_id, key.client, key.user_id)
     fields["rival"] = join_keys(rivals or ())
 
-    # Look up the hidden names for all texts at once.
-    replaced_texts = {entry.id: entry.words for entry in replaced}
-    all_forms = [fields, replaced_texts] + [saved.draft.fields for saved in drafts]
-    redactions = _read_redactions(connection, key.list_id, all_forms)
-    replaced_texts = _redact(replaced_texts, redactions)
-    redacted_drafts = []
-    for saved in drafts:
-        redacted = ReportDraft.of_fields(
-            saved.draft.period, _redact(saved.draft.fields, redactions)
-        )
-        redacted_drafts.append(replace(saved, draft=redacted))
-
-    return SavedForm(
-        fields=_redact(fields, redactions),
+    unredacted = SavedForm(
+        fields=fields,
         has_choices=choices is not None,
         has_chosen_rivals=rivals is not None,
         unticked=unticked,
-        drafts=redacted_drafts,
-        replaced=[replace(entry, words=replaced_texts[entry.id]) for entry in replaced],
+        drafts=drafts,
+        replaced=replaced,
+    )
+    return _redact_saved_form(connection, key.list_id, unredacted)
+
+
+def _redact_saved_form(connection: Connection, list_id: int, form: SavedForm) -> SavedForm:
+    """Redact hidden names from the fields, drafts and replaced texts, with a single look-up."""
+    replaced_texts = {entry.id: entry.words for entry in form.replaced}
+    all_forms = [form.fields, replaced_texts] + [saved.draft.fields for saved in form.drafts]
+    redactions = _read_redactions(connection, list_id, all_forms)
+
+    replaced_texts = _redact(replaced_texts, redactions)
+    drafts = []
+    for saved in form.drafts:
+        draft_fields = _redact(saved.draft.fields, redactions)
+        drafts.append(replace(saved, draft=ReportDraft.of_fields(saved.draft.period, draft_fields)))
+    return replace(
+        form,
+        fields=_redact(form.fields, redactions),
+        drafts=drafts,
+        replaced=[replace(entry, words=replaced_texts[entry.id]) for entry in form.replaced],
     )
 
 
 def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
     """Merge a submission into the saved form, once. Raises: NotAllowedNow, saving nothing."""
     lock_hidden_names(connection)
-    redactions = _read_redactions(connection, key.list_id, [edit.was, edit.now])
-    rendered = _redact(edit.was, redactions)
-    submitted = _redact(edit.now, redactions)
+    redactions = _read_redactions(connection, key.list_id, [edit.rendered, edit.submitted])
+    rendered = _redact(edit.rendered, redactions)
+    submitted = _redact(edit.submitted, redactions)
 
-    recent_submissions = _lock_choices(connection, key, rendered)
-    if recent_submissions is None or edit.submission in recent_submissions:
-        return
+    recent_submissions = _create_and_lock_choices(connection, key, rendered)
+    if recent_submissions is None:
+        return  # The client is not in the list.
+    if edit.submission in recent_submissions:
+        return  # The browser has repeated a request.
 
     saved = read_form(connection, key)
     merged, overwritten = merge_fields(saved.fields, rendered, submitted)
@@ -189,13 +199,19 @@ def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
         WHERE {_match_form_sql(key)}
     """
     run_sql(connection, update_choices)
+    _write_presets_and_draft(connection, key, saved.fields, merged)
 
-    old_draft = ReportDraft.of_fields(key.period, saved.fields)
+
+def _write_presets_and_draft(
+    connection: Connection, key: FormKey, saved_fields: Fields, merged: Fields
+) -> None:
+    """Store what the list's editors share, and then the period's draft if it needs storing."""
+    old_draft = ReportDraft.of_fields(key.period, saved_fields)
     new_draft = ReportDraft.of_fields(key.period, merged)
     _write_presets(connection, key, old_draft.edits, new_draft.edits)
     can_edit = _can_edit(connection, key)
     if can_edit:
-        share_named_rivals(connection, key.list_id, key.client, rivals.split())
+        share_named_rivals(connection, key.list_id, key.client, merged.get("rival", "").split())
 
     new_fields = _draft_fields(new_draft, can_edit=can_edit)
     has_changed = new_fields != _draft_fields(old_draft, can_edit=can_edit)
@@ -204,7 +220,9 @@ def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
         _write_draft(connection, key, ReportDraft.of_fields(key.period, new_fields))
 
 
-def _lock_choices(connection: Connection, key: FormKey, rendered: Fields) -> list[str] | None:
+def _create_and_lock_choices(
+    connection: Connection, key: FormKey, rendered: Fields
+) -> list[str] | None:
     """Lock the list if the user may edit it, and then the user's choices for the client.
 
     Missing choices are created from the `rendered` form. Return the IDs of recent submissions, or

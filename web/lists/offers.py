@@ -121,7 +121,7 @@ def describe_left_out(listed: ListOffers, *, may_name: bool = True) -> str:
     readers must not learn of the list's domains that have no offer.
     """
     reasons = []
-    if count := listed.left_out:
+    if count := listed.skipped_domains:
         reasons.append(plural(count, "{} domain is left out.", "{} domains are left out."))
         reasons.append(_("Split the list to see their offers."))
     if listed.is_incomplete:

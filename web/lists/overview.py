@@ -92,7 +92,7 @@ def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Ma
         # The offers.
         "offers": _group_by_state(list_offers.offers),
         "steps": list_offers.steps,
-        "more_offers": list_offers.more,
+        "more_offers": list_offers.more_offers,
         "has_all_offers": has_all_offers,
         "states": STATES,
         "offers_left_out": describe_left_out(list_offers),

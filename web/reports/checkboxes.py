@@ -40,7 +40,7 @@ from web.reports.edit_fields import ROW_KEY
 _MAX_FINDINGS = 100
 """This many findings get a checkbox."""
 _MAX_PRETICKED = 12
-"""Of this many first findings, those marked "somebody else" are ticked by default."""
+"""Only this many findings, from the top of the list, can be ticked by default."""
 _MAX_KEYS = 5_000
 """At most this many unticked keys are stored per client, and as many confirmed keys per draft."""
 
@@ -98,9 +98,9 @@ class _Content:
 class _Submission:
     """The checkboxes as the author sent them."""
 
-    included: set[str]
+    ticked_now: set[str]
     """The rows and targets that are ticked, in either kind of box."""
-    included_before: set[str]
+    ticked_before: set[str]
     """The rows and targets that were ticked when the form was rendered."""
     confirmed: set[str]
     """The keys of the ticked opt-in boxes."""
@@ -111,11 +111,11 @@ def read_checkboxes(
     form: MultiDict[str, str],
     unticked_earlier: Collection[str],
     *,
-    suggests: bool,
+    with_defaults: bool,
 ) -> CheckboxState:
     """Combine the form's checkboxes with the keys that were unticked on earlier visits.
 
-    `suggests` also ticks recently saved ads and confirmed findings, unless they were unticked.
+    `with_defaults` also ticks the `_default_targets`, unless they were unticked.
     Keys may be added to the form's field `confirmed`; see `_confirm_new_ticks`.
 
     Raises: NotAllowedNow if too many boxes are ticked or unticked.
@@ -127,21 +127,17 @@ def read_checkboxes(
     ad_keys = [saved.key for saved in content.saved_ads.values()]
     stored_ads = services().catalogue.read(read_ads_by_key, ad_keys)
 
-    included = set(submission.included)
-    if suggests:
-        suggested = set(content.preticked)
-        for target, saved in content.saved_ads.items():
-            if _fits_period(saved, stored_ads.get(saved.key), options.period):
-                suggested.add(target)
-        included |= suggested - unticked - content.revealing
+    ticked_now = set(submission.ticked_now)
+    if with_defaults:
+        ticked_now |= _default_targets(content, stored_ads, options.period) - unticked
 
     def build_box(target: str, name: str, detail: str) -> Box:
         if target in content.revealing:
             detail += _(", linked to a company that this report does not name")
         is_opted_in = content.opt_in_keys.get(target) in submission.confirmed
         if content.needs_opt_in(target) or is_opted_in:
-            return Box(content.opt_in_keys[target], name, detail, target in included, "confirmed")
-        return Box(target, name, detail, target in included)
+            return Box(content.opt_in_keys[target], name, detail, target in ticked_now, "confirmed")
+        return Box(target, name, detail, target in ticked_now)
 
     saved_boxes = []
     for target, saved in content.saved_ads.items():
@@ -154,8 +150,8 @@ def read_checkboxes(
 
     chosen_options = replace(
         options,
-        saved=[saved for target, saved in content.saved_ads.items() if target in included],
-        findings=included.intersection(content.findings),
+        saved=[saved for target, saved in content.saved_ads.items() if target in ticked_now],
+        findings=ticked_now.intersection(content.findings),
         unticked=_row_keys(unticked),
         confirmed=submission.confirmed,
     )
@@ -168,6 +164,17 @@ def read_checkboxes(
         unticked=unticked,
         note_hashes=" ".join(_note_hash(saved) for saved in content.saved_ads.values()),
     )
+
+
+def _default_targets(
+    content: _Content, stored_ads: Mapping[tuple[str, str, str], StoredAd], period: ReportPeriod
+) -> set[str]:
+    """Return the findings and saved ads that are ticked until the author unticks them."""
+    targets = set(content.preticked)
+    for target, saved in content.saved_ads.items():
+        if _fits_period(saved, stored_ads.get(saved.key), period):
+            targets.add(target)
+    return targets - content.revealing
 
 
 def require_same_notes(options: ReportOptions, form: MultiDict[str, str]) -> None:
@@ -228,27 +235,28 @@ def _parse_submission(form: MultiDict[str, str], content: _Content) -> _Submissi
     confirmed = _row_keys(form.getlist("confirmed"))
     if len(confirmed) > _MAX_KEYS:
         raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_MAX_KEYS)))
-    included = confirmed.union(form.getlist("ticked"))
-    included_before = set(form.getlist("was_ticked"))
+    ticked_now = confirmed.union(form.getlist("ticked"))
+    ticked_before = set(form.getlist("was_ticked"))
 
+    # Translate the keys of opt-in boxes to their targets, which is how the report knows them.
     for target, opt_in_key in content.opt_in_keys.items():
         if opt_in_key in confirmed:
-            included.add(target)
-        elif target in included and content.needs_opt_in(target):
+            ticked_now.add(target)
+        elif target in ticked_now and content.needs_opt_in(target):
             # Since the form preticked this box, its finding has lost its verdict, or its rival
             # has been unticked. Ignore the tick, but record no untick.
-            included.remove(target)
-            included_before.discard(target)
-        if opt_in_key in included_before:
-            included_before.add(target)
-    included = _with_collapsed_rows(form, included, included_before)
-    return _Submission(included, included_before, confirmed)
+            ticked_now.remove(target)
+            ticked_before.discard(target)
+        if opt_in_key in ticked_before:
+            ticked_before.add(target)
+    ticked_now = _with_collapsed_rows(form, ticked_now, ticked_before)
+    return _Submission(ticked_now, ticked_before, confirmed)
 
 
 def _with_collapsed_rows(
-    form: MultiDict[str, str], included: set[str], included_before: set[str]
+    form: MultiDict[str, str], ticked_now: set[str], ticked_before: set[str]
 ) -> set[str]:
-    """Return the included keys, with each collapsed row following a change of its group's box.
+    """Return the ticked keys, with each collapsed row following a change of its group's box.
 
     `oak.example/further` is the checkbox for all of a rival's collapsed rows, whose keys the field
     of that name lists. Each row is toggled too, so that none can surface in a link later.
@@ -256,21 +264,24 @@ def _with_collapsed_rows(
     for field in form:
         if not field.endswith("/further"):
             continue
-        if field in included_before and field not in included:
-            included = included.difference(form.getlist(field))
-        elif field in included and field not in included_before:
-            included = included.union(form.getlist(field))
-    return included
+        if field in ticked_before and field not in ticked_now:
+            ticked_now = ticked_now.difference(form.getlist(field))
+        elif field in ticked_now and field not in ticked_before:
+            ticked_now = ticked_now.union(form.getlist(field))
+    return ticked_now
 
 
 def _unticked_keys(
     content: _Content, submission: _Submission, unticked_earlier: Collection[str]
 ) -> set[str]:
     """Return the keys unticked now or earlier, and not ticked again. Raises: NotAllowedNow."""
-    # Opt-in keys only look like the keys of rows. Their targets are remembered instead.
-    rows_before = _row_keys(submission.included_before).difference(content.opt_in_keys.values())
-    targets_before = submission.included_before & {*content.saved_ads, *content.findings}
-    unticked = {*unticked_earlier, *rows_before, *targets_before} - submission.included
+    # The author has unticked whatever was ticked when the form was rendered, and is not now. For an
+    # opt-in box, we remember its target and not its key, although that looks like the key of a row.
+    opt_in_keys = set(content.opt_in_keys.values())
+    ticked_rows = _row_keys(submission.ticked_before) - opt_in_keys
+    all_targets = {*content.saved_ads, *content.findings}
+    ticked_targets = submission.ticked_before & all_targets
+    unticked = {*unticked_earlier, *ticked_rows, *ticked_targets} - submission.ticked_now
     if len(unticked) > _MAX_KEYS:
         raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_MAX_KEYS)))
     return unticked

@@ -32,6 +32,7 @@ from ppcfetch.reports.drafts import (
     SET_FIELDS,
     Fields,
     ReportDraft,
+    SavedDraft,
     draft_to_evict,
     edit_fields,
     is_preset,
@@ -83,31 +84,24 @@ def open_form(list_id: int, links: Sequence[ReportLink], form: Form) -> SavedFor
 
 
 def save_changes(
-    ticks: CheckboxState,
+    checkboxes: CheckboxState,
     form: Form,
     unticked_earlier: Collection[str],
     links: Sequence[ReportLink],
     *,
-    always: bool = False,
+    even_if_unchanged: bool = False,
 ) -> None:
     """Save the changes in a valid form. Raises: NotAllowedNow.
 
-    `always` saves even an unchanged form, which makes its client the most recently used one.
+    Saving an unchanged form makes its client the most recently used one.
     """
-    options = ticks.options
-    shown_period = _shown_period(form)
-    # The author may have typed first, and then pressed a period's button or changed the dates. In
-    # the second case, the page's script sends `typed_before_dates`.
-    typed_before_leaving = "period" in form or "typed_before_dates" in form
-    if shown_period and typed_before_leaving:
-        draft_period = shown_period
-    else:
-        draft_period = options.period
+    options = checkboxes.options
+    draft_period = _period_of_typed_text(form, options.period)
     key = _form_key(options.list_id, options.client, draft_period, links)
 
     baseline = _parse_fields(form, _WAS_PREFIX)
     submitted = _parse_fields(form)
-    if draft_period != shown_period:
+    if draft_period != _shown_period(form):
         # Only text that was typed along with the new dates belongs to the new period.
         submitted = _without_unchanged_draft(submitted, baseline)
         baseline = _fields_for_all_periods(baseline)
@@ -117,16 +111,28 @@ def save_changes(
             baseline[field] = saved_fields[field]
 
     edit = replace(
-        _changed_ticks(ticks, form, unticked_earlier),
-        was=baseline,
-        now=submitted,
+        _checkbox_changes(checkboxes, form, unticked_earlier),
+        rendered=baseline,
+        submitted=submitted,
         discard=form.get("discard", ""),
         submission=_submission_id(),
     )
-    if always or not edit.is_empty:
+    if even_if_unchanged or not edit.is_empty:
         services().report_choices.save_form(key, edit)
     if "copy_draft" in form:
         _copy_draft(key, form["copy_draft"])
+
+
+def _period_of_typed_text(form: Form, requested_period: ReportPeriod) -> ReportPeriod:
+    """Return the period in whose draft a submitted comment or rewording belongs.
+
+    An author who types a comment on May's page and then switches to June has written about May.
+    The switch is a period's button, or new dates, for which the page sends `typed_before_dates`.
+    """
+    shown_period = _shown_period(form)
+    if shown_period and ("period" in form or "typed_before_dates" in form):
+        return shown_period
+    return requested_period
 
 
 def _without_unchanged_draft(submitted: Fields, baseline: Fields) -> dict[str, str]:
@@ -138,35 +144,37 @@ def _without_unchanged_draft(submitted: Fields, baseline: Fields) -> dict[str, s
     }
 
 
-def save_ticks(ticks: CheckboxState, form: Form, unticked_earlier: Collection[str]) -> None:
+def save_checkboxes(
+    checkboxes: CheckboxState, form: Form, unticked_earlier: Collection[str]
+) -> None:
     """Save only the checkboxes of a rejected form, since redisplaying it resets their baseline."""
-    edit = _changed_ticks(ticks, form, unticked_earlier)
+    edit = _checkbox_changes(checkboxes, form, unticked_earlier)
     if edit.is_empty:
         return
-    options = ticks.options
+    options = checkboxes.options
     baseline = _client_fields(_parse_fields(form, _WAS_PREFIX))
     key = _form_key(options.list_id, options.client, _shown_period(form) or options.period, ())
-    services().report_choices.save_form(key, replace(edit, was=baseline, now=baseline))
+    services().report_choices.save_form(key, replace(edit, rendered=baseline, submitted=baseline))
 
 
-def read_saved_form(ticks: CheckboxState, links: Sequence[ReportLink]) -> SavedForm:
+def read_saved_form(checkboxes: CheckboxState, links: Sequence[ReportLink]) -> SavedForm:
     """Return what is saved for the client and the period of a report."""
-    options = ticks.options
+    options = checkboxes.options
     return services().report_choices.read_form(
         _form_key(options.list_id, options.client, options.period, links)
     )
 
 
 def reload_form(
-    ticks: CheckboxState, form: Form, links: Sequence[ReportLink]
+    checkboxes: CheckboxState, form: Form, links: Sequence[ReportLink]
 ) -> tuple[SavedForm, bool]:
     """Reload a just-saved form in place. Return the saved state, and whether the form changed.
 
     Another tab may have saved something, or the form may have switched to another period.
     """
-    period = ticks.options.period
+    period = checkboxes.options.period
     submitted = _parse_fields(form)
-    saved = read_saved_form(ticks, links)
+    saved = read_saved_form(checkboxes, links)
     fields: Fields = submitted
     if _is_from_page(form):
         fields = _with_defaults(saved, form)
@@ -176,7 +184,7 @@ def reload_form(
     ticked = [key for key in form.getlist("ticked") if key not in saved.unticked]
     form.setlist("ticked", ticked)
     form.setlist("was_ticked", ticked)
-    has_changed = fields != submitted or saved.unticked != set(ticks.unticked)
+    has_changed = fields != submitted or saved.unticked != set(checkboxes.unticked)
     return saved, has_changed
 
 
@@ -193,14 +201,6 @@ def drafts_context(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
     shown_texts: Fields = {}
     if saved and period:
         shown_texts = _period_texts(ReportDraft.of_fields(period, saved.fields))
-
-    # The author may copy another period's texts. Its first text stands for each such draft.
-    other_drafts = []
-    for entry in drafts:
-        texts = _period_texts(entry.draft)
-        if texts and texts != shown_texts and entry.draft.period != period:
-            first_text = next(iter(texts.values()))
-            other_drafts.append((entry.draft.period, first_text))
 
     # If there is no room for a draft of this period, saving one will delete another.
     evicted_draft = None
@@ -220,11 +220,23 @@ def drafts_context(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
         # Goes into a field's name, so that Chromium does not restore outdated text after Back.
         "revision": sha256(repr(baseline).encode()).hexdigest()[:12],
         "replaced_texts": replaced_texts,
-        "other_drafts": other_drafts,
+        "other_drafts": _drafts_to_copy(drafts, period, shown_texts),
         "has_draft": bool(shown_texts),
         "evicted_draft": evicted_draft,
         "max_drafts": MAX_DRAFTS,
     }
+
+
+def _drafts_to_copy(
+    drafts: Sequence[SavedDraft], shown_period: ReportPeriod | None, shown_texts: Fields
+) -> list[tuple[ReportPeriod, str]]:
+    """Return the other periods whose texts the author may copy, each with its first text."""
+    choices = []
+    for entry in drafts:
+        texts = _period_texts(entry.draft)
+        if texts and texts != shown_texts and entry.draft.period != shown_period:
+            choices.append((entry.draft.period, next(iter(texts.values()))))
+    return choices
 
 
 def _is_from_page(form: Form) -> bool:
@@ -236,12 +248,12 @@ def _form_key(
     list_id: int, client: DomainName, period: ReportPeriod, links: Sequence[ReportLink]
 ) -> FormKey:
     """Return the saved form's key, with the latest matching shared link as its fallback draft."""
-    linked = None
+    draft_of_link = None
     for link in links:
         if (link.options.client, link.options.period) == (client, period):
-            linked = ReportDraft.of(link.options)
+            draft_of_link = ReportDraft.of(link.options)
             break
-    return FormKey(require_user().id, list_id, client, period, linked)
+    return FormKey(require_user().id, list_id, client, period, draft_of_link)
 
 
 def _shown_period(form: Form) -> ReportPeriod | None:
@@ -257,6 +269,7 @@ def _is_for_all_periods(field: str) -> bool:
 
 
 def _is_baseline(field: str) -> bool:
+    """Return whether a field is a baseline. `was_ticked` is not: `checkboxes` owns that field."""
     return field.startswith(_WAS_PREFIX) and field != "was_ticked"
 
 
@@ -325,11 +338,16 @@ def _form_values(field: str, value: str) -> list[str]:
     return value.split() if field in SET_FIELDS else [value]
 
 
-def _changed_ticks(ticks: CheckboxState, form: Form, unticked_earlier: Collection[str]) -> FormEdit:
-    """Return the checkbox changes. A box left ticked does not undo another tab's untick."""
-    untick = set(ticks.unticked).difference(unticked_earlier)
-    retick = set(unticked_earlier).difference(ticks.unticked, form.getlist("was_ticked"))
-    return FormEdit(was={}, now={}, untick=untick, retick=retick)
+def _checkbox_changes(
+    checkboxes: CheckboxState, form: Form, unticked_earlier: Collection[str]
+) -> FormEdit:
+    """Return the keys that this submission unticks, and those that it ticks again."""
+    earlier, now = set(unticked_earlier), set(checkboxes.unticked)
+    # If the page showed a box as ticked, another tab has unticked it since. Leaving the box as it
+    # was does not undo that.
+    shown_as_ticked = set(form.getlist("was_ticked"))
+    retick = earlier - now - shown_as_ticked
+    return FormEdit(rendered={}, submitted={}, untick=now - earlier, retick=retick)
 
 
 def _submission_id() -> str:

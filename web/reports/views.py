@@ -45,7 +45,7 @@ from web.reports.saving import (
     read_saved_form,
     reload_form,
     save_changes,
-    save_ticks,
+    save_checkboxes,
 )
 from web.reports.secret_links import create_link, read_corrections, report_context
 
@@ -72,6 +72,7 @@ class _FormPage:
     roles: Roles
     links: Sequence[ReportLink]
     form: MultiDict[str, str]
+    """The fields to render: those of the request, completed with defaults and saved values."""
     unticked_earlier: Collection[str]
     """The keys of the content that the author has left out, according to the saved form."""
     problem: str | None
@@ -82,7 +83,7 @@ class _FormPage:
     saved_form: SavedForm | None = None
     search_text: str = ""
     """What the author is looking for among the offers."""
-    ticks: CheckboxState | None = None
+    checkboxes: CheckboxState | None = None
     report: CompetitorReport | None = None
 
 
@@ -109,16 +110,16 @@ def share(list_id: int) -> BaseResponse | tuple[str, int]:
     form, unticked_earlier = prefill_form(list_id, roles, request.form, is_posted=True)
     try:
         options = parse_options(list_id, request.form)
-        ticks = read_checkboxes(options, form, unticked_earlier, suggests=False)
-        require_same_notes(ticks.options, form)
+        checkboxes = read_checkboxes(options, form, unticked_earlier, with_defaults=False)
+        require_same_notes(checkboxes.options, form)
         links = services().reports.of_list(list_id, require_user().id)
-        save_changes(ticks, form, unticked_earlier, links, always=True)
-        if problem := describe_hidden_rivals(ticks.options, form):
+        save_changes(checkboxes, form, unticked_earlier, links, even_if_unchanged=True)
+        if problem := describe_hidden_rivals(checkboxes.options, form):
             return _handle_form(list_id, request.form, problem)
-        create_link(ticks.options)
+        create_link(checkboxes.options)
     except (InvalidDomain, NotAllowedNow) as error:
         return _handle_form(list_id, request.form, str(error))
-    period = ticks.options.period
+    period = checkboxes.options.period
     url = f"{_links_url(list_id)}&from={period.first}&to={period.last}"
     ready = _("The link is ready: it is the first one below.")
     return _redirect_with_note(url, f"{ready} {describe_early_end(form['to'], period)}".strip())
@@ -182,15 +183,15 @@ def _handle_form(
 
     try:
         page.search_text = parse_search(form)
-        ticks, report = _build_preview(page, form)
+        checkboxes, report = _build_preview(page, form)
         if is_posted:
-            save_changes(ticks, form, unticked_earlier, links)
-            if other_response := _respond_to_button(page, submitted, ticks, report):
+            save_changes(checkboxes, form, unticked_earlier, links)
+            if other_response := _respond_to_button(page, submitted, checkboxes, report):
                 return other_response
-            _pick_up_other_tabs(page, ticks)
+            _pick_up_other_tabs(page, checkboxes)
     except (InvalidDomain, NotAllowedNow) as error:
         page.problem = str(error)
-        _keep_ticks_of_rejected_form(page, submitted, is_posted=is_posted)
+        _keep_checkboxes_of_rejected_form(page, submitted, is_posted=is_posted)
     return _render_form(page)
 
 
@@ -202,19 +203,25 @@ def _build_preview(
     Raises: InvalidDomain, NotAllowedNow.
     """
     options = parse_options(page.domain_list.id, fields)
-    ticks = read_checkboxes(options, fields, page.unticked_earlier, suggests="print" not in fields)
+    is_printing = "print" in fields  # A printed report has only what its author saw ticked.
+    checkboxes = read_checkboxes(
+        options, fields, page.unticked_earlier, with_defaults=not is_printing
+    )
     read = services().catalogue.read
-    report = read(read_competitor_report, ticks.options, is_over=is_over(options.period))
-    page.ticks, page.report = ticks, report
-    return ticks, report
+    report = read(read_competitor_report, checkboxes.options, is_over=is_over(options.period))
+    page.checkboxes, page.report = checkboxes, report
+    return checkboxes, report
 
 
 def _respond_to_button(
-    page: _FormPage, submitted: MultiDict[str, str], ticks: CheckboxState, report: CompetitorReport
+    page: _FormPage,
+    submitted: MultiDict[str, str],
+    checkboxes: CheckboxState,
+    report: CompetitorReport,
 ) -> BaseResponse | tuple[str, int] | None:
     """Return the printable report or a redirect, if the pressed button asks for either."""
     if "print" in submitted:
-        page.problem = describe_hidden_rivals(ticks.options, page.form)
+        page.problem = describe_hidden_rivals(checkboxes.options, page.form)
         if not page.problem:
             html = render_template(
                 "reports/shared.html",
@@ -228,15 +235,15 @@ def _respond_to_button(
     return None
 
 
-def _pick_up_other_tabs(page: _FormPage, ticks: CheckboxState) -> None:
+def _pick_up_other_tabs(page: _FormPage, checkboxes: CheckboxState) -> None:
     """Update the form and its preview with anything that another tab has saved meanwhile."""
-    page.saved_form, has_changed = reload_form(ticks, page.form, page.links)
+    page.saved_form, has_changed = reload_form(checkboxes, page.form, page.links)
     page.unticked_earlier = page.saved_form.unticked
     if has_changed:
         _build_preview(page, page.form)
 
 
-def _keep_ticks_of_rejected_form(
+def _keep_checkboxes_of_rejected_form(
     page: _FormPage, submitted: MultiDict[str, str], *, is_posted: bool
 ) -> None:
     """Preview the report without the author's texts, so that an error in them loses no tick."""
@@ -250,18 +257,18 @@ def _keep_ticks_of_rejected_form(
             without_texts.add(name, value)
     # This fails again if the error was not in a text, but in the client or period, for example.
     with suppress(InvalidDomain, NotAllowedNow):
-        ticks, _report = _build_preview(page, without_texts)
+        checkboxes, _report = _build_preview(page, without_texts)
         if is_posted:
-            save_ticks(ticks, page.form, page.unticked_earlier)
-            page.saved_form = read_saved_form(ticks, page.links)
+            save_checkboxes(checkboxes, page.form, page.unticked_earlier)
+            page.saved_form = read_saved_form(checkboxes, page.links)
 
 
 def _render_form(page: _FormPage) -> tuple[str, int]:
     form, report, roles = page.form, page.report, page.roles
     edits = edits_in(form)
     box_keys = []
-    if page.ticks:
-        box_keys = [box.key for box in (*page.ticks.findings, *page.ticks.saved)]
+    if page.checkboxes:
+        box_keys = [box.key for box in (*page.checkboxes.findings, *page.checkboxes.saved)]
     early_end, search = "", None
     if report:
         early_end = describe_early_end(form["to"], report.options.period)
@@ -284,7 +291,7 @@ def _render_form(page: _FormPage) -> tuple[str, int]:
         "early_end": early_end,
         # The author's input.
         "form": form,
-        "checkboxes": page.ticks,
+        "checkboxes": page.checkboxes,
         "edits": edits,
         "unshown_fields": unshown_fields(form, report, box_keys),
         "search": search,
