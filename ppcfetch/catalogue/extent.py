@@ -291,7 +291,8 @@ def describe_missed_ads(check: Check) -> str:
 def extent_of(row: Row[Any]) -> Extent:
     """Return the extent in a row with `EXTENT_COLUMNS`, without any further query.
 
-    Its `running` is None in two cases for which `extents_of` can look the count up.
+    Its `running` is None before the first complete check, and for a count that an earlier release
+    has stored. `extents_of` looks those two counts up.
     """
     reason = None
     if row.partial_reason:

@@ -43,7 +43,7 @@ def read_progress(connection: Connection, domain: DomainName, lease: timedelta) 
     if domain.advertiser_id:
         advertiser = read_profiles(connection, [domain.name]).get(domain.name)
     if row.domain is None:
-        return DomainPage(domain, row.now, known=False, advertiser=advertiser)
+        return DomainPage(domain, row.now, is_looked_up=False, advertiser=advertiser)
 
     checks = _read_latest_checks(connection, domain, row.now)
     complete = {check.id: check for check in checks}.get(row.complete_check_id)
@@ -80,7 +80,7 @@ def read_progress_with_preview_count(
 ) -> DomainPage:
     """Like `read_progress`, but also set `previews.read`, which is slow for a large domain."""
     page = read_progress(connection, domain, lease)
-    if not page.known:
+    if not page.is_looked_up:
         return page
     query = t"SELECT count(*) FROM ad_content WHERE domain = {domain.name} AND state <> 'waiting'"
     read_count = run_sql(connection, query, plan_once=True).scalar_one()

@@ -43,7 +43,7 @@ def read_since_sql(domain: str) -> Template:
     ad texts waits for those downloads. It is 31 days before the domain's newest ad, not before
     today.
     """
-    period = ACTIVE_PERIOD + timedelta(days=1)  # The extra day allows for whole days.
+    period = ACTIVE_PERIOD + timedelta(days=1)  # "Active" counts whole days, so allow one more.
     return t"""(
         SELECT least(max(last_shown), now()) - {period:literal}
         FROM domain_advertisers WHERE domain = {domain}
@@ -87,7 +87,7 @@ def read_outlines(
             CASE WHEN wording IS NULL THEN look END AS wordless_look,
             count(picture) > 0 AS has_picture,
             -- For an ad that is stored under its advertiser, this is the domain in its URL.
-            CASE WHEN content.domain = content.advertiser_id THEN named_domain END AS named,
+            CASE WHEN content.domain = content.advertiser_id THEN named_domain END AS named_in_url,
             split_part(landing_url, '?', 1) COLLATE "C" AS landing_without_query,
             countries,
             platforms,
@@ -99,7 +99,8 @@ def read_outlines(
             -- Leave out the ads of which nothing is known yet, as `is_blank` defines them.
             AND (state <> 'waiting' OR num_nonnulls(wording, look, countries, platforms) > 0)
         GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, source,
-            countries, wordless_look, landing_without_query, named, platforms, looked_up, in_picture
+            countries, wordless_look, landing_without_query, named_in_url, platforms, looked_up,
+            in_picture
         ORDER BY group_last_shown DESC NULLS LAST, content.advertiser_id, ids
         LIMIT {MAX_DISTINCT_ADS}
     """

@@ -228,7 +228,7 @@ def _read_totals(connection: Connection) -> CatalogueTotals:
 
 
 def _require_known(page: DomainPage) -> DomainPage:
-    if not page.known:
+    if not page.is_looked_up:
         raise NotFound(f"nobody has looked up {page.domain} yet")
     return page
 

@@ -1,15 +1,14 @@
 """Find older ads with the same wording (text) as a new ad, so that repeats are recognised.
 
 A shop starts an ad "Save 20% on tents" today, but ran the same text last spring under another ID.
-The domain's page and phrase tracking should not present that text as new.
+The domain's page should not present that text as new.
 
 The column `wording` has an ad's normalised headline and description, with numbers masked. An index
 on it keeps the cost from growing with a domain's history.
 """
 
 import re
-from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from string.templatelib import Template
 
@@ -32,33 +31,22 @@ _HIGHEST_CODE_POINT = 0x10FFFF
 _NON_DIGITS_PATTERN = re.compile("[^0-9]+")
 
 
-@dataclass(frozen=True, slots=True)
-class WordingQuery:
-    """A search for older ads of the same domain with the wording of `ad`."""
+def _read_older_ads(
+    connection: Connection, ads: Sequence[StoredAd], before: datetime
+) -> Sequence[StoredAd]:
+    """Return, for each ad, a few ads of its domain that began `before` and may have its wording.
 
-    ad: StoredAd
-    before: datetime
-    """An ad counts as older if it was first shown before this time, or at an unknown time."""
-    known: int = 0
-    """An ad also counts as older if the check with this ID, or an earlier check, found it."""
-    after: datetime | None = None
-    """If set, only ads that were still shown after this time count."""
-
-
-def read_older_ads(connection: Connection, queries: Collection[WordingQuery]) -> Sequence[StoredAd]:
-    """Return a few older ads per query. Callers must drop those whose text only begins alike."""
-    if not queries:
+    The caller must drop those whose text only begins alike.
+    """
+    if not ads:
         return ()
-    # The queries are sent as one array per column, which `unnest` turns back into rows.
-    domains = [query.ad.domain.name for query in queries]
-    contents = [query.ad.content for query in queries]
+    # The ads are sent as one array per column, which `unnest` turns back into rows.
+    domains = [stored.domain.name for stored in ads]
+    contents = [stored.content for stored in ads]
     headlines = [content.words.headline for content in contents]
     keys = [wording_key(content.words.headline, None) or content.wording for content in contents]
     digits = [_NON_DIGITS_PATTERN.sub("", text or "")[:_INDEXED_DIGITS] for text in headlines]
-    check_ids = [query.known for query in queries]
-    started_before = [query.before for query in queries]
-    shown_after = [query.after for query in queries]
-    # For each query: one older ad with the same headline, or else the candidates closest in length.
+    # For each ad: one older ad with the same headline, or else the candidates closest in length.
     # The imported fragments expect the ads under the name `selected`.
     statement = t"""
         SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
@@ -66,19 +54,16 @@ def read_older_ads(connection: Connection, queries: Collection[WordingQuery]) ->
             CAST({domains} AS text[]),
             CAST({headlines} AS text[]),
             CAST({keys} AS text[]),
-            CAST({digits} AS text[]),
-            CAST({check_ids} AS bigint[]),
-            CAST({started_before} AS timestamptz[]),
-            CAST({shown_after} AS timestamptz[])
-        ) AS wanted (domain, headline, key, digits, check_id, started_before, shown_after)
+            CAST({digits} AS text[])
+        ) AS wanted (domain, headline, key, digits)
         CROSS JOIN LATERAL (
             WITH same_headline AS MATERIALIZED (
-                {_candidates_sql(t"candidate.headline = wanted.headline")}
+                {_candidates_sql(t"candidate.headline = wanted.headline", before)}
                 LIMIT 1
             )
             SELECT * FROM same_headline
             UNION ALL (
-                {_candidates_sql(t"NOT EXISTS (SELECT FROM same_headline)")}
+                {_candidates_sql(t"NOT EXISTS (SELECT FROM same_headline)", before)}
                 ORDER BY abs(
                     coalesce(length(candidate.headline), 0) - coalesce(length(wanted.headline), 0)
                 )
@@ -91,7 +76,7 @@ def read_older_ads(connection: Connection, queries: Collection[WordingQuery]) ->
     return [stored_ad(row) for row in run_sql(connection, statement, plan_once=True)]
 
 
-def _candidates_sql(condition: Template) -> Template:
+def _candidates_sql(condition: Template, before: datetime) -> Template:
     """Return a subquery for the older ads that may have the wording of the row `wanted`.
 
     `wanted.key` is the normalised headline of the new ad, or its wording if it has no headline.
@@ -112,21 +97,17 @@ def _candidates_sql(condition: Template) -> Template:
                 regexp_replace(coalesce(candidate.headline, ''), '[^0-9]+', '', 'g'),
                 {_INDEXED_DIGITS:literal}
             ) = wanted.digits
-            -- The wording must begin with the key.
+            -- The wording must begin with the key. Unlike LIKE, this range can use the index.
             AND left(candidate.wording, {_INDEXED_CHARACTERS:literal})
                 BETWEEN {key_start} AND {key_start} || chr({_HIGHEST_CODE_POINT:literal})
-            -- A description may follow the key. Without one, the text must not merely begin alike.
+            -- An ad without a description has only its headline, which must then be the same.
             AND (
                 candidate.description IS NOT NULL
                 OR candidate.wording = wanted.key
                 OR candidate.headline = wanted.headline
             )
-            -- The ad must be older, as `WordingQuery` defines it. An unknown start counts as older.
-            AND (
-                older.first_fetch_id <= wanted.check_id
-                OR (older.first_shown >= wanted.started_before) IS NOT TRUE
-            )
-            AND (wanted.shown_after IS NULL OR older.last_shown > wanted.shown_after)
+            -- The ad must be older. IS NOT TRUE also accepts an unknown start.
+            AND (older.first_shown >= {before}) IS NOT TRUE
             AND {condition}
     """
 
@@ -136,7 +117,7 @@ def read_repeats(
 ) -> frozenset[str]:
     """Return the IDs of the ads whose wording predates `before`, and of their older matches."""
     groups = wordings(ads)
-    older = read_older_ads(connection, [WordingQuery(group.ads[0], before) for group in groups])
+    older = _read_older_ads(connection, [group.ads[0] for group in groups], before)
 
     # Group the ads again, now with the older ones. An older ad that only begins alike forms a
     # group of its own. A group that has an old or undated ad is a repeat.

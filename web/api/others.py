@@ -46,7 +46,7 @@ def get_advertiser(advertiser: str) -> Advertiser:
         is_political=profile.is_political,
         only_country=site().only_country,
         is_partial=summary.is_partial or page.extent.is_partial,
-        all_ads=_advertiser_totals(page) if page.known else None,
+        all_ads=_advertiser_totals(page) if page.is_looked_up else None,
         advertiser_id=summary.advertiser_id,
         advertiser=summary.name,
         ads=summary.ads,

@@ -77,7 +77,7 @@ def list_ads(arguments: AdChoice) -> Answer:
         items=[f"- {describe_wording(group)}" for group in listed],
         start=arguments.start,
         item_count=len(wordings),
-        url=request.host_url.removesuffix("/") + selection.link(whole=PageSection.WORDINGS),
+        url=request.host_url.removesuffix("/") + selection.link(expanded=PageSection.WORDINGS),
     )
 
 

@@ -37,7 +37,7 @@ def read_chart_days(target: DomainName, first: object, last: object) -> Sequence
     """
     period, catalogue = parse_list_period(first, last), services().catalogue
     state = catalogue.state(target)
-    if not state.known:
+    if not state.is_looked_up:
         raise NotFound(f"nobody has looked up {target} yet")
     activity = catalogue.read(read_activity, [target]).get(target.name)
     if first:

@@ -70,15 +70,13 @@ def render(domain: DomainName) -> str:
         query = replace(query, before=_page_token("before"))
     cohort = Cohort.parse(request.args)
 
-    # The state decides whether the page polls for previews, so read it before the ads. Otherwise
-    # the last preview could arrive between the two reads, and the page would never show it.
+    # `state` has the progress of the domain's checks and downloads, and decides whether the page
+    # polls for previews. Read it before the ads, or else the last preview could arrive between the
+    # two reads, and the page would never show it.
     catalogue = services().catalogue
     state = catalogue.state(domain)
     ad_list = catalogue.ads(cohort.narrow(query) if cohort else query, ADS_ON_PAGE)
-    page = state
-    if filters.shown is Shown.RUNNING or not state.last_complete:
-        # The state lacks the count of running ads.
-        page = read_domain(DomainQuery(domain, Shown.RUNNING), state)
+    page = _with_running_count(state, filters)
     listing = _build_listing(page, filters, query, ad_list, cohort=cohort)
 
     preview_form = reading_form(state, ad_list.ads)
@@ -103,6 +101,13 @@ def render(domain: DomainName) -> str:
         twins=catalogue.read(read_disambiguated_names, advertiser_ids),
         may_still_run=page.extent.may_lack_running_ads,
     )
+
+
+def _with_running_count(state: DomainPage, filters: DomainQuery) -> DomainPage:
+    """Load the whole domain page if the heading may need its count of running ads."""
+    if filters.shown is Shown.RUNNING or not state.last_complete:
+        return read_domain(DomainQuery(filters.domain, Shown.RUNNING), state)
+    return state
 
 
 def _build_listing(
@@ -134,23 +139,29 @@ def _build_listing(
         if filters.shown is Shown.ALL:
             sort_links = _sort_links(query.sort, url_args)
 
-    # `is_cut` is about the count before the platform filter. A platform's ads are counted apart.
+    # Counting stops at a limit (`is_cut`). That does not affect a platform's ads, which are counted
+    # by a separate query.
     is_undercounted = coverage.is_cut and not filters.platform
-    total = count_ads(count)
-    heading = describe_matches(page, filters.shown, count, total, is_cut=is_undercounted)
+    count_text = count_ads(count)
+    heading = describe_matches(page, filters.shown, count, count_text, is_cut=is_undercounted)
     if is_undercounted:
-        total = _("at least {}").format(total)
+        count_text = _("at least {}").format(count_text)
+    newer_url = older_url = None
+    if ad_list.newer:
+        newer_url = _list_url(url_args, before=ad_list.newer)
+    if ad_list.older:
+        older_url = _list_url(url_args, after=ad_list.older)
     return AdListing(
         heading=heading[0].upper() + heading[1:],
-        total=total,
+        total=count_text,
         ads=[SameAds((stored,)) for stored in ad_list.ads],
         active_filters=list(_active_filters(filters, cohort, ad_list, url_args)),
         caveats=[note for note in (page.extent.note, *coverage.gaps) if note],
         resumed=resumed,
         sort_links=sort_links,
         url_args=url_args,
-        newer_url=ad_list.newer and _list_url(url_args, before=ad_list.newer),
-        older_url=ad_list.older and _list_url(url_args, after=ad_list.older),
+        newer_url=newer_url,
+        older_url=older_url,
     )
 
 

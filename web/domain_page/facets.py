@@ -3,6 +3,9 @@
 A facet is one filter, and each of its options shows how many ads it would match. `page.matches`
 holds the matching ads and these counts. An ad's placements (its countries and platforms) are
 unknown until somebody has them looked up in Google's ad archive, so some counts are partial.
+
+The facet that users see as "Period" chooses a category of ads, such as running or new. In the code,
+a period is a range of dates, which is a separate filter.
 """
 
 from collections.abc import Mapping, Sequence
@@ -38,11 +41,10 @@ SHOWN_LABELS = {
 
 @dataclass(frozen=True, slots=True)
 class Option:
-    """A link that selects a filter value, or deselects it if `is_on`. `words` is its label."""
+    """A link that selects a filter value, or deselects it if `is_on`."""
 
-    words: str
-    address: str
-    """The link's URL."""
+    label: str
+    url: str
     count: int | None
     """The number of matching ads; None if they were not counted."""
     is_on: bool = False
@@ -76,10 +78,10 @@ def build_facets(
     Unless the visitor `can_look_up` platforms, only platforms with known ads are offered.
     """
     advertiser_names = {payer.advertiser_id: _advertiser_label(payer) for payer in page.payers}
-    period_labels = dict(SHOWN_LABELS)
+    category_labels = dict(SHOWN_LABELS)
     counted_on = day_of_count(page)
     if counted_on:
-        period_labels[Shown.RUNNING] = _("Running on {}").format(day(counted_on))
+        category_labels[Shown.RUNNING] = _("Running on {}").format(day(counted_on))
 
     def group(name: str, facet: Facet, labels: Mapping[Any, str], *, is_main: bool) -> FacetGroup:
         options = _options(page, selection, facet, labels)
@@ -88,7 +90,7 @@ def build_facets(
         return FacetGroup(name, options, _coverage_note(page, facet), is_main, facet)
 
     groups = (
-        group(_("Period"), Facet.SHOWN, period_labels, is_main=True),
+        group(_("Period"), Facet.SHOWN, category_labels, is_main=True),
         group(_("Format"), Facet.FORMAT, FORMAT_LABELS, is_main=True),
         group(_("Advertiser"), Facet.ADVERTISER, advertiser_names, is_main=True),
         group(_("Country"), Facet.COUNTRY, COUNTRY_NAMES, is_main=True),
@@ -99,7 +101,7 @@ def build_facets(
 
 
 def _advertiser_label(advertiser: PayingAdvertiser) -> str:
-    if advertiser.twin_name:  # another advertiser has the same name
+    if advertiser.unique_name:  # Another advertiser has the same name.
         return id_first(advertiser.name, advertiser.advertiser_id)
     return advertiser.label
 
@@ -109,11 +111,13 @@ def _is_worth_showing(group: FacetGroup) -> bool:
         return True
     if not group.options:
         return False
-    return bool(group.note) or group.facet is Facet.PLATFORM or group.options[0].is_on
+    # A single option offers no choice, unless it can be deselected or there may be others.
+    may_have_other_values = bool(group.note) or group.facet is Facet.PLATFORM
+    return may_have_other_values or group.options[0].is_on
 
 
 def selected_options(groups: Sequence[FacetGroup]) -> Sequence[Option]:
-    """Return the selected options, whose links remove them. A period cannot be removed."""
+    """Return the selected options, whose links remove them. A category cannot be removed."""
     selected: list[Option] = []
     for group in groups:
         if group.facet is not Facet.SHOWN:
@@ -154,36 +158,28 @@ def _options(
     page: DomainPage, selection: PageSelection, facet: Facet, labels: Mapping[Any, str]
 ) -> Sequence[Option]:
     """Return a facet's options, which always include the selected value."""
-    selected = getattr(selection.query, facet.value)
+    selected = _selected_value(selection, facet)
     counts = page.matches.counts.get(facet)
     values = _offered_values(selection, facet, counts, labels)
     if selected and selected not in values:
         values = [selected, *values]
-    # For these facets, a value without a count is unknown rather than zero.
-    is_unknown_if_uncounted = facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY}
 
     options = []
     for value in values:
         category = selection.query.shown
         change_on_click: dict[str, Any] = {facet.value: value}
-        if facet is Facet.SHOWN:  # A period stays selected when it is clicked again.
+        if facet is Facet.SHOWN:  # A category stays selected when it is clicked again.
             category = Shown(value)
         elif value == selected:
             change_on_click[facet.value] = None
-
-        count = None
-        if counts is not None and not may_still_run(page, category):
-            count = counts.get(value)
-            if count is None and not is_unknown_if_uncounted:
-                count = 0
 
         label = labels.get(value)
         if not label and value == "/":
             label = _HOME_PAGE
         option = Option(
-            words=label or value,
-            address=selection.link(**change_on_click),
-            count=count,
+            label=label or value,
+            url=selection.link(**change_on_click),
+            count=_count_for_option(page, facet, value, category),
             is_on=value == selected,
             value=value,
             is_lower_bound=may_lack_ads(page, category),
@@ -192,13 +188,29 @@ def _options(
     return options
 
 
+def _selected_value(selection: PageSelection, facet: Facet) -> str | None:
+    value: str | None = getattr(selection.query, facet.value)  # A facet names a field of the query.
+    return value
+
+
+def _count_for_option(page: DomainPage, facet: Facet, value: str, category: Shown) -> int | None:
+    """Return how many ads an option would match; None if that is not known."""
+    counts = page.matches.counts.get(facet)
+    # If checks have missed running ads, nobody knows how many ads have stopped.
+    if counts is None or may_still_run(page, category):
+        return None
+    if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY}:
+        return counts.get(value)  # These facets omit the values that were not counted.
+    return counts.get(value, 0)
+
+
 def _offered_values(
     selection: PageSelection,
     facet: Facet,
     counts: Mapping[str, int] | None,
     labels: Mapping[Any, str],
 ) -> Sequence[str]:
-    """Return a facet's values: periods and platforms in fixed order, others by ad count."""
+    """Return a facet's values: categories and platforms in fixed order, others by ad count."""
     if facet is Facet.SHOWN:
         # Running ads cannot be listed when the user looks back at a past day (`on`).
         if selection.query.on is not None:
@@ -211,7 +223,7 @@ def _offered_values(
             return []
         return list(labels)[:MAX_OPTIONS]
 
-    selected = getattr(selection.query, facet.value)
+    selected = _selected_value(selection, facet)
     values = [value for value, count in counts.items() if count or value == selected]
     values.sort(key=lambda value: (-counts[value], value))
     if facet is Facet.COUNTRY:

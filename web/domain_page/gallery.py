@@ -75,7 +75,7 @@ def build_tabs(
     ads_on_screen: Sequence[str] = (),
 ) -> tuple[Wordings, Cards]:
     """Return the contents of both tabs. The ads whose IDs are on screen keep their positions."""
-    if selection.whole is PageSection.WORDINGS:
+    if selection.expanded is PageSection.WORDINGS:
         return wordings_of(page, selection, wordings_on_screen), Cards((), 0)
     return Wordings((), 0), cards_of(page, selection, ads_on_screen)
 

@@ -42,7 +42,7 @@ class NewsCard:
     ad: StoredAd | None
     """An example ad with a picture or text."""
     is_major: bool
-    """Whether the event is significant news of the last 30 days."""
+    """Whether the card is important enough to lead the section."""
 
 
 def is_rival_of(viewer: int | None, domain: DomainName) -> bool:
@@ -86,7 +86,8 @@ def _removal_card(
 ) -> NewsCard | None:
     """Return a card if the chart's last marker is a removal of many ads from the archive.
 
-    Removals are not stored as events, so `read_latest` does not return them.
+    Unlike a takedown, in which almost all ads vanish, a removal is not stored as an event, so
+    `read_latest` does not return it.
     """
     if not page.activity:
         return None
@@ -113,8 +114,8 @@ def _removal_card(
 
 def _event_card(page: DomainPage, event: DetailedRow) -> NewsCard:
     text = describe(event)
-    # An event's text has three parts: `event` ("Oak launched"), `subject` ("25 ads") and `rest`
-    # (" on 15 May"). If they form no sentence, the first part serves as the card's label.
+    # A text has `prefix` ("Oak launched"), `subject` ("25 ads") and `suffix` (" on 15 May").
+    # If they form no sentence, the prefix serves as the card's label.
     label = text.label
     if not text.is_sentence:
         label = text.prefix.removesuffix(":") or label
@@ -126,7 +127,8 @@ def _event_card(page: DomainPage, event: DetailedRow) -> NewsCard:
         last_day = event.day
 
     url = site().prefix + text.path
-    # The card stands beside the count of running ads, so any other number says what it counts.
+    # The card stands beside the count of running ads. If its own number includes other ads, the
+    # text says so, lest the two numbers seem to disagree.
     if event.kind is Kind.TAKEN_DOWN:
         url += f"?shown={Shown.EARLIER}#ads"
         if event.ads > 1:
@@ -168,7 +170,7 @@ def _example_ad(page: DomainPage, event: DetailedRow) -> StoredAd | None:
     latest = event.latest
     ads = []
     if event.has_current_ad:
-        # `shown` has the event's example ads. Skip those that no longer show what it reports.
+        # Skip the examples that no longer show what it reports.
         ads = [ad for ad in latest.example_ads if still_shows(latest, ad)]
     if event.kind is Kind.ADVERTISER_ACTIVE:
         ads += [stored for stored in page.newest if stored.ad.advertiser_id == event.advertiser_id]

@@ -43,13 +43,13 @@ class PaidDomainRow:
     active: int
     """How many of the `ads` were shown in the last 30 days."""
     last_shown: datetime | None
-    usual: str | None
-    """The most frequent ad text for the domain."""
+    commonest_text: str | None
     is_confirmed: bool
     """Whether the figures come from a check of the domain, rather than from ads that name it."""
     is_exact: bool = True
     """False if the domain's name was only read from pictures, by OCR."""
     paid: PaidDomain | None = None
+    """What a check of the domain has found, if there was one."""
     language: str | None = None
 
     @property
@@ -73,8 +73,7 @@ class PaidDomains:
     sentence: str
     first: PaidDomain | None
     """The domain of the advertiser's oldest ad."""
-    looked_up: int
-    """The number of domains on the whole site."""
+    site_domain_count: int
     cards: Sequence[SameAds]
     accounts: Mapping[AdvertiserKey, AdvertiserAccount] = field(default_factory=dict)
     """The verdict and its basis, by (domain, advertiser ID)."""
@@ -83,7 +82,7 @@ class PaidDomains:
     """The advertiser's status in each of the viewer's alerts about misuse of a brand."""
 
     @property
-    def markable(self) -> Sequence[DomainName]:
+    def verdict_choices(self) -> Sequence[DomainName]:
         """The domains to offer for a verdict: those with a brand alert case, then the others."""
         flagged = [brand.domain for brand in self.brands if brand.has_case]
         advertised = [row.domain for row in self.rows]
@@ -91,12 +90,14 @@ class PaidDomains:
         return list(dict.fromkeys([*flagged, *advertised, *with_alert]))
 
 
-def build_paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidDomains:
-    """Build the section from checked domains and those `named` in ads. Raises: NotFound."""
+def build_paid_domains(
+    advertiser_id: str, named_domains: Sequence[NamedDomain] = ()
+) -> PaidDomains:
+    """Build the section from checked domains and those named in ads. Raises: NotFound."""
     page = services().catalogue.advertiser(advertiser_id)
     user, read = current_user(), services().catalogue.read
     from_checks = {paid.domain: paid for paid in page.domains}
-    from_ads = {entry.domain: entry for entry in named}
+    from_ads = {named.domain: named for named in named_domains}
     domains = list(from_checks | from_ads)
     keys = [(domain.name, advertiser_id) for domain in domains]
     accounts = read(read_accounts, keys, user.id if user else None)
@@ -104,10 +105,10 @@ def build_paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) ->
     rows = []
     for domain in domains:
         verdict = accounts[domain.name, advertiser_id].verdict
-        checked, mentioned = from_checks.get(domain), from_ads.get(domain)
+        paid, named = from_checks.get(domain), from_ads.get(domain)
         # If both sources know the domain, use the one that knows more ads. The check wins a tie.
-        if mentioned and (checked is None or mentioned.ads > checked.ads):
-            rows.append(_row_from_ads(mentioned, checked, verdict))
+        if named and (paid is None or named.ads > paid.ads):
+            rows.append(_row_from_ads(named, paid, verdict))
         else:
             rows.append(_row_from_check(from_checks[domain], verdict))
 
@@ -116,7 +117,7 @@ def build_paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) ->
         page=page,
         sentence=describe_paid_domains(page),
         first=min(dated, key=lambda paid: str(paid.first_shown), default=None),
-        looked_up=services().catalogue.counts().domains,
+        site_domain_count=services().catalogue.counts().domains,
         cards=group_into_cards(page.newest)[:MAX_CARDS],
         accounts=accounts,
         rows=rows,
@@ -133,7 +134,7 @@ def _row_from_ads(
         ads=named.ads,
         active=named.active,
         last_shown=named.last_shown,
-        usual=named.usual,
+        commonest_text=named.usual,
         is_confirmed=False,
         is_exact=named.is_exact or paid is not None,  # A check confirms a name that OCR has read.
         paid=paid,
@@ -141,10 +142,10 @@ def _row_from_ads(
 
 
 def _row_from_check(paid: PaidDomain, verdict: Verdict | None) -> PaidDomainRow:
-    usual_text = language = None
+    commonest_text = language = None
     if paid.usual:
         words = paid.usual.content.words
-        usual_text = words.headline or words.description
+        commonest_text = words.headline or words.description
         language = words.language
     return PaidDomainRow(
         domain=paid.domain,
@@ -152,7 +153,7 @@ def _row_from_check(paid: PaidDomain, verdict: Verdict | None) -> PaidDomainRow:
         ads=paid.ads,
         active=paid.figures.active,
         last_shown=paid.last_shown,
-        usual=usual_text,
+        commonest_text=commonest_text,
         is_confirmed=True,
         paid=paid,
         language=language,
@@ -161,6 +162,7 @@ def _row_from_check(paid: PaidDomain, verdict: Verdict | None) -> PaidDomainRow:
 
 def describe_paid_domains(page: AdvertiserPage) -> str:
     """Return the opening sentence: which of the checked domains the advertiser pays for now."""
+    # `page.domains` has only the largest domains, whereas `page.active_domains` counts them all.
     active = [paid for paid in page.domains if paid.figures.active]
     if not page.domains:
         return _("Pays for no ads to domains that were looked up here.")
@@ -208,6 +210,7 @@ def find_shared_phrase(domains: Sequence[PaidDomain]) -> tuple[str, int]:
     }
     if not shared:
         return "", 0
+    # Prefer the phrase of the most domains, then the longest. The words themselves break a tie.
     best_key = max(shared, key=lambda key: (len(shared[key]), len(key), key))
     spellings = shared[best_key]
     if len(set(spellings)) == 1:

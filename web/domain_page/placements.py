@@ -112,7 +112,7 @@ def request_placements(domain: DomainName) -> str:
         return selection.url("ads")
     # Filter by the first country, and leave the expanded section and the table's page as they were.
     return selection.link(
-        country=placements[0], whole=selection.whole, payer_page=selection.payer_page
+        country=placements[0], expanded=selection.expanded, payer_page=selection.payer_page
     )
 
 

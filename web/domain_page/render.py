@@ -100,7 +100,7 @@ def render_page(state: DomainPage, selection: PageSelection) -> bytes:
     if html is None:
         page = read_domain(selection.query, state)
         html = _render(page, selection).encode()
-        if not g.get("is_private"):
+        if not g.get("is_private"):  # Set if `visitor.keep_private` was called.
             cache.put(key, _html_version(page), html, weight=len(html))
     return html
 
@@ -134,14 +134,22 @@ def _html_version(page: DomainPage) -> object:
     )
 
 
+def _with_default_view(
+    page: DomainPage, selection: PageSelection
+) -> tuple[DomainPage, PageSelection]:
+    """A URL without filters shows the running ads. If none is running, load all ads instead."""
+    if not selection.is_bare or page.as_of is None:
+        return page, selection
+    running_ads = page.as_of.running
+    if not running_ads or running_ads.total:
+        return page, selection
+    all_ads = replace(selection.query, shown=Shown.ALL)
+    return read_domain(all_ads, page), replace(selection, query=all_ads, order=Order.LAST)
+
+
 def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = False) -> str:
     """Build every section and render the page."""
-    # The default view shows running ads. If there are none, show all ads, last shown first.
-    running = page.as_of and page.as_of.running
-    if selection.is_bare and running and not running.total:
-        all_ads = replace(selection.query, shown=Shown.ALL)
-        selection = replace(selection, query=all_ads, order=Order.LAST)
-        page = read_domain(selection.query, page)
+    page, selection = _with_default_view(page, selection)
     user = current_user()
     user_id = user.id if user else None
     page = with_every_warning(page, user_id)
@@ -161,7 +169,7 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
     )
     news = build_news_section(page, selection.query.on, user_id)
 
-    card_ads = [card.representative for card in cards.cards]  # The one ad that each card displays.
+    card_ads = [card.representative for card in cards.cards]
     preview_form = reading_form(page, card_ads, page.matches.ads)
     are_cards_filled = bool(card_ads) and not any(lacks_preview(ad) for ad in card_ads)
     bar = build_bar(page, are_cards_filled=are_cards_filled)
@@ -245,7 +253,9 @@ def _polling(
             version=progress_hash(page),
         )
     full_update_url = None
-    if page.known:  # An empty `content` matches no hash, so the page always counts as outdated.
+    if (
+        page.is_looked_up
+    ):  # An empty `content` matches no hash, so the page always counts as outdated.
         full_update_url = url_for("domains.progress", domain=domain, view=view, content="")
     return Polling(poll_url, interval, full_update_url)
 
@@ -261,7 +271,7 @@ def _advertiser_table(
     user_id: int | None,
     ids_on_screen: Sequence[str] = (),
 ) -> AdvertiserTable:
-    if selection.whole is not PageSection.PAYERS:
+    if selection.expanded is not PageSection.PAYERS:
         return AdvertiserTable(PayerPage())
     table_page = page_of_payers(page, selection.payer_page, user_id)
     advertisers = tuple(

@@ -9,7 +9,6 @@ adds the default for a bare URL, and `selection_or_problem` also survives invali
 """
 
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import date
 from enum import StrEnum
@@ -66,7 +65,7 @@ class PageSelection:
 
     query: DomainQuery
     order: Order = Order.LONGEST
-    whole: PageSection | None = None
+    expanded: PageSection | None = None
     """The section that is expanded to its full length, if any. The URL calls it `all`."""
     problem: str = ""
     """The error message if one of the URL's filters was invalid and ignored."""
@@ -131,19 +130,19 @@ class PageSelection:
     def link(self, anchor: str | None = "ads", *, payer_page: int = 1, **changes: Any) -> str:
         """Return the page's URL with some changes, such as `link(format="video")`.
 
-        A change names `order`, `whole` or a field of `DomainQuery`. Unless `whole` is given, an
-        expanded section collapses again, but the tab of ad texts stays open.
+        A change names `order`, `expanded` or a field of `DomainQuery`. Unless `expanded` is
+        given, an expanded section collapses again, but the tab of ad texts stays open.
         """
         open_tab = None
-        if self.whole is PageSection.WORDINGS:
-            open_tab = self.whole
-        whole = changes.pop("whole", open_tab)
+        if self.expanded is PageSection.WORDINGS:
+            open_tab = self.expanded
+        expanded = changes.pop("expanded", open_tab)
         order = changes.pop("order", self.order)
         query = replace(self.query, **changes)
-        return self._url(_url_arguments(query, order, whole, payer_page), anchor)
+        return self._url(_url_arguments(query, order, expanded, payer_page), anchor)
 
     def _arguments(self) -> dict[str, object]:
-        return _url_arguments(self.query, self.order, self.whole, self.payer_page)
+        return _url_arguments(self.query, self.order, self.expanded, self.payer_page)
 
     def _url(self, arguments: Mapping[str, object], anchor: str | None) -> str:
         url = url_for("domains.show", domain=self.query.domain.name)
@@ -155,7 +154,7 @@ class PageSelection:
 
 
 def _url_arguments(
-    query: DomainQuery, order: Order, whole: PageSection | None, payer_page: int
+    query: DomainQuery, order: Order, expanded: PageSection | None, payer_page: int
 ) -> dict[str, object]:
     """Return the URL arguments of a selection, without those that have their default value."""
     arguments: dict[str, object] = {
@@ -168,11 +167,12 @@ def _url_arguments(
     }
     if order is not _default_order(query.shown):
         arguments["sort"] = order
-    arguments["all"] = whole
+    arguments["all"] = expanded
     if payer_page != 1:
         arguments["page"] = payer_page
 
-    # A URL without arguments means running ads, so there even the default category is named.
+    # A bare URL shows running ads, whereas a URL with arguments defaults to `_default_shown`. So
+    # `shown` may be left out only if another argument remains.
     would_be_bare = not any(arguments.values())
     if would_be_bare or query.shown is not _default_shown(query.period):
         arguments = {"shown": query.shown} | arguments
@@ -238,10 +238,20 @@ def selection_or_problem(
     problems = []
     if "started" in arguments or "ended" in arguments:
         problems.append(_("The filters “started” and “ended” work only in the list of every ad."))
-    with suppress(InvalidFilter):
-        return replace(selection_of_page(domain, arguments, today), problem=" ".join(problems))
+    try:
+        selection = selection_of_page(domain, arguments, today)
+    except InvalidFilter:
+        valid_arguments, errors = _drop_invalid_filters(domain, arguments, today)
+        selection = selection_from(domain, valid_arguments, today)
+        problems += errors
+    return replace(selection, problem=" ".join(problems))
 
-    # Try each filter on its own, to keep the valid ones and report every invalid one.
+
+def _drop_invalid_filters(
+    domain: DomainName, arguments: Mapping[str, str], today: date
+) -> tuple[dict[str, str], list[str]]:
+    """Try each filter on its own. Return the valid arguments, and a message for each error."""
+    problems = []
     accepted = dict(arguments.items())
     for names in _STRICT_FILTERS:
         filter_args = {name: accepted.pop(name) for name in names if name in accepted}
@@ -251,7 +261,7 @@ def selection_or_problem(
             problems.append(str(error))
         else:
             accepted |= filter_args
-    return replace(selection_from(domain, accepted, today), problem=" ".join(problems))
+    return accepted, problems
 
 
 def submitted_selection(domain: DomainName) -> PageSelection:

@@ -68,7 +68,8 @@ def _describe_running(
 ) -> tuple[str, Markup]:
     """Return the clause about running ads, and the sentence on their largest advertiser, if known.
 
-    The clause is dated and in the past tense, unless the count is current and has its advertisers.
+    A current count reads "2 advertisers run 116 Google ads to …". If the count is old, or its
+    advertisers are unknown, the clause gets a date and the past tense: "on 3 May, …".
     """
     count = _latest_count(page)
     if past_day and (count is None or past_day < count.day):
@@ -97,7 +98,7 @@ def _latest_count(page: DomainPage) -> RunningCount | None:
     count = page.running_count
     if count:
         return count
-    # No worker has counted the ads yet.
+    # No worker has stored a count yet, so count the running ads that the page has loaded.
     if page.as_of and page.as_of.running and page.as_of.running.total:
         return RunningCount(page.as_of.running.total, page.as_of.day, is_lower_bound=True)
     return None

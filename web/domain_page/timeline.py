@@ -22,7 +22,7 @@ from web.http.visitor import current_user, services, site
 def render_history(domain: DomainName) -> Response:
     """Render the events of the URL's date range, by default 30 days. Raises: NotFound."""
     state, read = services().catalogue.state(domain), services().catalogue.read
-    if not state.known:
+    if not state.is_looked_up:
         raise NotFound(f"nobody has looked up {domain} yet")
     problem = None
     try:

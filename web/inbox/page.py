@@ -4,7 +4,8 @@ Somebody who follows oak.example and its rivals opens the site on Monday. From t
 see warnings about late checks, the unread news about those domains' ads, the companies that await
 their review, and what they watch. `news_section` prepares the news.
 
-`?all=decisions` expands the companies to review, and `?all=watched` the watched domains.
+`?all=decisions` expands the companies to review (`reviews` in the code), and
+`?all=watched` the watched domains.
 """
 
 from collections.abc import Sequence
@@ -96,14 +97,14 @@ def show() -> str:
         awaiting_agreement = [check.domain for check in agreement_form.checks]
     overdue = _explain_overdue_checks(user_id, followed)
 
-    # The table of the busiest domains need not repeat why those checks are missing.
     busiest = None
     if selection.page == 1 and expanded != "decisions":
-        explained = set(awaiting_agreement)
-        for stoppage in overdue:
-            explained.update(stoppage.titles)
         busiest = read_busiest_rows(
-            shown_domains, user_id, today, partly_read=followed.partly_read, explained=explained
+            shown_domains,
+            user_id,
+            today,
+            partly_read=followed.partly_read,
+            explained=_explained_domains(awaiting_agreement, overdue),
         )
     paused = []
     if is_guest():
@@ -142,6 +143,16 @@ def show() -> str:
         news_section=build_news_section(news, followed, selection, since=since, now=now),
         **news_functions(selection, today),
     )
+
+
+def _explained_domains(
+    awaiting_agreement: Sequence[DomainName], overdue: Sequence[Stoppage]
+) -> set[DomainName]:
+    """Return the domains whose missing checks a warning explains, so that tables need not."""
+    domains = set(awaiting_agreement)
+    for stoppage in overdue:
+        domains.update(stoppage.titles)  # Its keys are the domains.
+    return domains
 
 
 def news_start_time(visit: Visit) -> datetime:

@@ -76,25 +76,20 @@ def build_list_bar(
     """
     total, running = totals.tabs[Tab.ALL], totals.running
     unchecked = totals.unread  # The domains without a complete check.
-    details = []
-    if running and is_paused:
+    if not running:
+        headline = _idle_headline(totals, backlog) if total else ""
+        details = _idle_details(totals, backlog)
+    elif is_paused:
         headline = _("Checks are paused.")
         outlook = plural(
             running, "{} check waits until the pause ends.", "{} checks wait until the pause ends."
         )
         details = [outlook, _("You may close this page.")]
-    elif running:
+    else:
         headline = _running_headline(totals)
         hourly = _describe_hourly_wait(forecast)
         eta = _describe_time_left(totals, pace, forecast, is_waiting=bool(waiting))
         details = [pace.sentence if pace else "", hourly, eta, _("You may close this page.")]
-    else:
-        headline = _idle_headline(totals, backlog) if total else ""
-        if totals.oldest and totals.now and not unchecked:
-            details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
-    # While checks run, the bar shows only their estimate, and no second one for reading the ads.
-    if not running and _has_ads_to_read(backlog):
-        details.append(describe_ad_backlog(backlog))
     return ListBar(
         headline,
         " ".join(sentence for sentence in (waiting, *details) if sentence),
@@ -108,9 +103,21 @@ def build_list_bar(
     )
 
 
+def _idle_details(totals: Totals, backlog: Backlog) -> list[str]:
+    """Return the sentences below the headline while no check is running."""
+    details = []
+    are_all_checked = not totals.unread
+    if totals.oldest and totals.now and are_all_checked:
+        details.append(_("The oldest check ended {}.").format(ago(totals.oldest, totals.now)))
+    # Only an idle bar says how long reading the ads takes, so that it never has two estimates.
+    if _has_ads_to_read(backlog):
+        details.append(describe_ad_backlog(backlog))
+    return details
+
+
 def _has_ads_to_read(backlog: Backlog) -> bool:
-    # While OCR is not running, a backlog is false even if ads wait for OCR.
-    return bool(backlog or backlog.ads_to_transcribe)
+    # `backlog.ads` omits the ads that wait for OCR while no OCR worker is running.
+    return bool(backlog.ads or backlog.ads_to_transcribe)
 
 
 def _estimate_from_recent_rate(totals: Totals) -> str:

@@ -91,17 +91,17 @@ def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Ma
         "period_url": partial(_period_url, list_id),
         # The offers.
         "offers": _group_by_state(list_offers.offers),
-        "steps": list_offers.steps,
+        "steps_by_offer": list_offers.steps,
         "more_offers": list_offers.more_offers,
         "has_all_offers": has_all_offers,
         "states": STATES,
         "offers_left_out": describe_left_out(list_offers),
         "offer_bars": partial(offer_bars, period=period),
-        # The largest domain decides whether to warn that only some ads have had their text read.
+        # A warning if any domain has more active ads than the site downloads texts for.
         "wording_limit": describe_wording_limit(site().previews, overview.max_active_ads),
         # Functions that describe the changes.
         "describe": describe_row,
-        "changes": diff_words,
+        "changes": diff_words,  # The words that differ between two texts.
         "short_day": partial(day_near, known=archive_today()),
         **_panels_context(overview),
     }
@@ -135,7 +135,8 @@ def _panels_context(overview: ListOverview) -> Mapping[str, object]:
     names = services().catalogue.read(read_brand_names, facts_page.domains)
     without_panel = [domain for domain in facts_page.domains if domain not in panels]
 
-    # Without an opening event, the overview opens with the domain whose figures stand out.
+    # Without an opening event, the overview opens with the domain whose figures stand out. On
+    # later pages of panels, only a change counts as standing out.
     standout_sentence = ""
     has_changed_panel = any(panel.difference for panel in panels.values())
     if not overview.opening and (facts_page.page == 1 or has_changed_panel):
@@ -149,7 +150,7 @@ def _panels_context(overview: ListOverview) -> Mapping[str, object]:
         "facts": {domain: panels.get(domain) for domain in facts_page.domains},
         "uncharted": read_uncharted(without_panel),
         "names": names,
-        "notes": {client.name: _("Your client") for client in roles.clients},
+        "client_notes": {client.name: _("Your client") for client in roles.clients},
     }
 
 

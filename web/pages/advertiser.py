@@ -35,7 +35,7 @@ def advertiser(advertiser_id: str) -> str:
     html = render_page(state, selection)
     if selection.problem:
         abort(make_response(html, HTTPStatus.BAD_REQUEST))
-    if state.is_unknown_advertiser or not (state.known or state.advertiser):
+    if state.is_unknown_advertiser or not (state.is_looked_up or state.advertiser):
         abort(make_response(html, HTTPStatus.NOT_FOUND))
     return html.decode()
 

@@ -77,7 +77,7 @@ def describe_coming_wait(searches: int, urgency: Urgency) -> str:
     quota = read(read_quota)
     if quota is None or quota.ends_at is None:
         return ""
-    room = read(read_room, quota)
+    room = read(read_room, quota)  # What is left of the plan, and of the hourly limit.
     if searches > room.plan_left:
         return _("Checking will have to wait until the plan has more searches.")
     wait = room.hour.wait_for(searches, urgency)
@@ -88,7 +88,10 @@ def describe_coming_wait(searches: int, urgency: Urgency) -> str:
 
 
 def describe_look_up_coming_wait(searches: int = 1, *, is_for_missing_ads: bool = False) -> str:
-    """Warn that a look-up will have to wait. Only its first page may use the hour's reserve."""
+    """Warn that a check which a user starts from a page will have to wait.
+
+    Part of the hourly limit is reserved for first pages, so a one-page check waits the least.
+    """
     if searches > 1 or is_for_missing_ads:
         return describe_coming_wait(searches, Urgency.LOOK_UP)
     return describe_coming_wait(searches, Urgency.FIRST)

@@ -46,7 +46,7 @@ _COUNTRY_FILTERS = frozenset({"country", "not_country"})
 type _Criteria = Mapping[str, str | Sequence[str]]
 """What an ad must match, such as `{"words": "'tent'", "not_country": ["DE"]}`.
 
-`_condition_sql` lists the keys. "words" has a `tsquery`, and the others are `ResolvedFilters`."""
+`_criterion_sql` lists the keys. "words" has a `tsquery`, and the others are `ResolvedFilters`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +87,7 @@ def _find_matches(
 ) -> Sequence[Row[Any]]:
     """Return the keys of up to `max_matches` ads that match, in no order."""
     resolved = filters.resolve_filters(connection, search)
-    conditions = _content_conditions_sql(_criteria(search, resolved))
+    conditions = _matches_content_sql(_criteria(search, resolved))
 
     # Usually nearly every candidate matches, so first read only as many as we need.
     candidates = _read_candidates(connection, search, conditions, max_matches)
@@ -95,6 +95,7 @@ def _find_matches(
     if len(matches) == max_matches or len(candidates) < max_matches:
         return matches
 
+    # Too many failed the test of their text, and there may be more candidates.
     candidates = _read_candidates(connection, search, conditions, MAX_CANDIDATE_ADS)
     return _confirm_matches(candidates, search, max_matches)
 
@@ -115,8 +116,9 @@ def _read_candidates(
     connection: Connection, search: SearchWords, conditions: Template, limit: int
 ) -> Sequence[Row[Any]]:
     """Return a row per candidate, with its key and the texts that Python still has to test."""
-    # Either `tsquery` is an empty string if the search has no such words.
-    certain_match = search.expression
+    # The index can prove that some ads match, and that some have an excluded word. Either `tsquery`
+    # is an empty string if the search has no such words.
+    certain_match = search.certain_tsquery
     certain_exclusion = search.excluded_tsquery
     query = t"""
         SELECT domain, advertiser_id, creative_id,
@@ -202,7 +204,7 @@ def read_coverage(
         FROM (
             SELECT {ads_once_sql(t"domain_advertisers")} AS ads
             FROM domain_advertisers
-            WHERE {_conditions_sql(criteria)}
+            WHERE {_all_criteria_sql(criteria)}
             GROUP BY advertiser_id
         ) ads_per_advertiser
     """
@@ -268,7 +270,7 @@ def _count_searchable(
             ) AS with_countries
         FROM (
             SELECT countries, looked_up, search FROM ad_content
-            WHERE {_content_conditions_sql(criteria)}
+            WHERE {_matches_content_sql(criteria)}
             LIMIT {MAX_CANDIDATE_ADS}
         ) candidates
     """
@@ -286,7 +288,8 @@ def _without_countries(criteria: _Criteria) -> _Criteria:
     return {name: value for name, value in criteria.items() if name not in _COUNTRY_FILTERS}
 
 
-def _content_conditions_sql(criteria: _Criteria) -> Template:
+def _matches_content_sql(criteria: _Criteria) -> Template:
+    """Return the condition that a row of `ad_content` meets the criteria and is no duplicate."""
     url_condition = t"true"
     if "not_domain" in criteria:
         # For an ad stored under its advertiser, `-domain:` applies to the domain in its own URL.
@@ -294,16 +297,16 @@ def _content_conditions_sql(criteria: _Criteria) -> Template:
             {is_domain_sql(t"domain")}
             OR coalesce(named_domain, '') <> ALL(CAST({criteria["not_domain"]} AS text[]))
         )"""
-    return t"{_conditions_sql(criteria)} AND {url_condition} AND {_IS_NOT_DUPLICATE_SQL}"
+    return t"{_all_criteria_sql(criteria)} AND {url_condition} AND {_IS_NOT_DUPLICATE_SQL}"
 
 
-def _conditions_sql(criteria: _Criteria) -> Template:
+def _all_criteria_sql(criteria: _Criteria) -> Template:
     if not criteria:
         return t"true"
-    return join_sql(t" AND ", [_condition_sql(name, value) for name, value in criteria.items()])
+    return join_sql(t" AND ", [_criterion_sql(name, value) for name, value in criteria.items()])
 
 
-def _condition_sql(name: str, value: str | Sequence[str]) -> Template:
+def _criterion_sql(name: str, value: str | Sequence[str]) -> Template:
     conditions = {
         "words": t"search @@ CAST({value} AS tsquery)",
         "country": t"countries && CAST({value} AS text[])",

@@ -32,7 +32,7 @@ def run(engine: Engine, statement: str, **values: object) -> None:
 def test_an_unknown_domain_has_an_empty_page(catalogue: Catalogue) -> None:
     found = catalogue.domain_page(DomainQuery(SHOES))
 
-    assert not found.known
+    assert not found.is_looked_up
     assert (found.ads, found.figures, found.latest, found.payers) == (0, {}, None, ())
     for read in (partial(catalogue.progress, SHOES), partial(catalogue.check, 7)):
         with pytest.raises(NotFound):
@@ -47,7 +47,7 @@ def test_a_page_has_counters_and_advertisers(engine: Engine, catalogue: Catalogu
 
     found = catalogue.domain_page(DomainQuery(SHOES))
 
-    assert found.known
+    assert found.is_looked_up
     assert (found.ads, found.total, found.advertiser_count) == (3, TotalRange(2, 4), 2)
     assert {one: figures.total for one, figures in found.figures.items()} == {
         AdFormat.TEXT: 1,

@@ -27,7 +27,7 @@ from ppcfetch.text.folding import edit_distance, fold_text, folded_words
     ],
 )
 def test_a_search_is_written_for_the_database(typed: str, expression: str) -> None:
-    assert SearchWords.parse(typed).expression == expression
+    assert SearchWords.parse(typed).certain_tsquery == expression
 
 
 def test_filters_are_kept_apart_from_words() -> None:
@@ -48,7 +48,7 @@ def test_filters_are_kept_apart_from_words() -> None:
 def test_whatever_is_typed_becomes_a_search_without_strange_signs(typed: str) -> None:
     words = SearchWords.parse(typed)
 
-    for query in (words.expression, words.possible_tsquery, words.excluded_tsquery):
+    for query in (words.certain_tsquery, words.possible_tsquery, words.excluded_tsquery):
         rest = query.replace("<->", "").translate(dict.fromkeys(map(ord, "'&|!():* ")))
         assert all(letter.isalnum() or not letter.isascii() for letter in rest)
 
