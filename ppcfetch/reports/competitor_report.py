@@ -375,7 +375,7 @@ def _read_facts(
     by_domain = read_facts(connection, domains, options.period, options.user_id, is_over=is_over)
 
     def client_then_largest(domain: DomainName) -> tuple[bool, float]:
-        running_ads = by_domain[domain].numbers.ads or 0
+        running_ads = by_domain[domain].comparison.ads or 0
         return domain != options.client, -running_ads
 
     facts = {domain: by_domain[domain] for domain in sorted(by_domain, key=client_then_largest)}

@@ -330,10 +330,10 @@ def _with_offers(
         confirmed_counts[benefit] = row.offers_with_benefit
 
         offer = offers_by_topic.get((row.domain, row.topic))
-        if offer is None or offer.run is None:
+        if offer is None or offer.current_run is None:
             continue
         _benefit, value, unit, written = measure_terms(offer.terms)
-        since = offer.run.since
+        since = offer.current_run.since
         is_inferred = since is None or shop.tracked_since is None or since < shop.tracked_since
         entry = CurrentOffer(offer, benefit, value, unit, written, since, is_inferred, row.rank)
         if offer.last_day < recent_from:

@@ -74,7 +74,7 @@ class Facts:
     """Its newest or longest-running ads, if only their format and dates are known."""
 
     @cached_property
-    def numbers(self) -> Comparison:
+    def comparison(self) -> Comparison:
         """The period's ad count, which bars and sorting use, and the count to compare it with."""
         if self.is_compared_with_start:
             return compare_with_start(self.activity, self.period.first, self.period.last)
@@ -98,7 +98,7 @@ class Facts:
     @property
     def is_outdated(self) -> bool:
         """Whether the last check is too old to say anything about the period."""
-        return self.numbers.is_outdated
+        return self.comparison.is_outdated
 
 
 @dataclass(frozen=True, slots=True)

@@ -84,9 +84,9 @@ class Offer:
     """The text of other ads with this offer, for example for other towns."""
 
     # Who advertises it. At most one of the two names is set.
-    payer: str = ""
+    agency_name: str = ""
     """The advertiser's name, if it advertises for the owner under another name, as agencies do."""
-    paid_by: str = ""
+    third_party_name: str = ""
     """The advertiser's name, if it is a third party such as a reseller."""
     is_by_other: bool = False
     """Whether the viewer has confirmed that this third party is unrelated to the domain's owner."""
@@ -94,16 +94,15 @@ class Offer:
     # How it changed.
     copy_change: CopyChange | None = None
     """The offer's latest copy change in the period."""
-    was: str = ""
-    """The text before the change."""
-    was_since: date | None = None
-    """When that older text was first shown."""
+    old_headline: str = ""
+    old_first_day: date | None = None
+    """When the old headline was first shown."""
     old_terms: Terms | None = None
     is_doubted: bool = False
     """Whether a number of the change was read from just one picture."""
 
     # More about its dates.
-    run: LatestOfferRun | None = None
+    current_run: LatestOfferRun | None = None
     """None if the owner does not make the offer at the period's end, even if others do."""
     rough_days: Collection[date] = ()
     """The days of those edits of the example ad whose real date is unknown.
@@ -145,8 +144,8 @@ class Offer:
         # The terms are missing only if external code constructed the offer.
         new_terms = self.terms or read_terms(self.headline)
         old_terms = self.old_terms
-        if not old_terms and self.was:
-            old_terms = read_terms(self.was)
+        if not old_terms and self.old_headline:
+            old_terms = read_terms(self.old_headline)
 
         if old_terms and new_terms:
             changed_pairs = changed_terms(old_terms, new_terms)
@@ -174,7 +173,7 @@ def offers_from_rows(
 ) -> list[Offer]:
     """Return an `Offer` for each of `rows`.
 
-    `current` has offers that their owners still make at the period's end. Only those get a `run`.
+    `current` has the offers that their owners still make at the period's end: see `current_run`.
     """
     connection = selection.connection
     all_details = read_offer_details(connection, rows, selection.period)
@@ -195,9 +194,11 @@ def offers_from_rows(
         account = (row.domain, row.advertiser_id)
         if not row.is_owners:
             name = names.get(row.advertiser_id) or row.advertiser_id
-            offer = replace(offer, paid_by=name, is_by_other=verdicts.get(account) is Verdict.OTHER)
-        elif payer := selection.owner_names.get(account):
-            offer = replace(offer, payer=payer)
+            offer = replace(
+                offer, third_party_name=name, is_by_other=verdicts.get(account) is Verdict.OTHER
+            )
+        elif agency_name := selection.owner_names.get(account):
+            offer = replace(offer, agency_name=agency_name)
 
         # Without an `event_id`, the event is not the offer's news in this period.
         if details.event and row.event_id:
@@ -207,7 +208,7 @@ def offers_from_rows(
         if current_row is not None:
             since = _running_since(offer, ranked_phrases[0], details, phrases)
             run = LatestOfferRun(since, details.last_day, current_row.is_doubted)
-            offer = replace(offer, run=run)
+            offer = replace(offer, current_run=run)
         offers.append(offer)
     return _with_rough_days(selection, offers)
 
@@ -367,7 +368,10 @@ def _with_old_phrase(offer: Offer, change: CopyChange, phrases: _Phrases) -> Off
     if not old_phrase:
         return offer
     return replace(
-        offer, was=old_phrase.excerpt, was_since=change.old_first_day, old_terms=old_phrase.terms
+        offer,
+        old_headline=old_phrase.excerpt,
+        old_first_day=change.old_first_day,
+        old_terms=old_phrase.terms,
     )
 
 

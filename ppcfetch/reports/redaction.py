@@ -57,12 +57,14 @@ def redact_facts(
 def redact_shops(hidden: HiddenDomains, shops: Sequence[Shop]) -> list[Shop]:
     """Remove "paid for by Ash Ltd" from the table of offers, which has a shop for each domain."""
     offers = (current.offer for shop in shops for current in shop.offers)
-    revealing = hidden.revealing_advertisers(offer.advertiser_id for offer in offers if offer.payer)
+    revealing = hidden.revealing_advertisers(
+        offer.advertiser_id for offer in offers if offer.agency_name
+    )
 
     def redact(current: CurrentOffer) -> CurrentOffer:
         if current.offer.advertiser_id not in revealing:
             return current
-        return replace(current, offer=replace(current.offer, payer=""))
+        return replace(current, offer=replace(current.offer, agency_name=""))
 
     return [replace(shop, offers=tuple(map(redact, shop.offers))) for shop in shops]
 

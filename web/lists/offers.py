@@ -84,7 +84,7 @@ def offer_export_rows(listed: ListOffers, period: ReportPeriod) -> Sequence[Mapp
             "headline": offer.headline,
             "value": new_amount.value if new_amount else None,
             "unit": new_amount.unit if new_amount else None,
-            "old_headline": offer.was or None,
+            "old_headline": offer.old_headline or None,
             "old_value": old_amount.value if old_amount else None,
             "is_doubted": offer.is_doubted,
             "ads": offer.ads,

@@ -115,13 +115,13 @@ class ShownFacts:
     @property
     def difference(self) -> float:
         """The change from the baseline in ads, in total or for one format; 0 if it is small."""
-        return measure_difference(self.facts.activity, self.facts.numbers)
+        return measure_difference(self.facts.activity, self.facts.comparison)
 
     @property
     def phrase(self) -> str:
         """`count` and `after_count`, worded to follow "has" or "had" in a sentence."""
         after_count = self.after_count
-        if not self.facts.numbers.ads:
+        if not self.facts.comparison.ads:
             after_count = after_count.removeprefix(_(" on average"))
         return self.count.lower() + after_count
 
@@ -136,7 +136,7 @@ def show_facts(
     `is_stop_reported` means that a news item on the same page already attributes a stop to the
     archive, so the disclaimer about missing ads is omitted.
     """
-    comparison, activity = facts.numbers, facts.activity
+    comparison, activity = facts.comparison, facts.activity
     chart = build_chart(facts, axis or year_axis(facts.day), today)
     suffix = _count_suffix(facts, today)
 
@@ -175,7 +175,7 @@ def _with_comparison(
 ) -> ShownFacts:
     """Add the baseline, the caveat and the explanation to an up-to-date count."""
     facts = count_only.facts
-    comparison, activity = facts.numbers, facts.activity
+    comparison, activity = facts.comparison, facts.activity
     baseline = describe_before(comparison)
     caveat = remark_on(activity, comparison, today)
     caveat_ending = ""
@@ -229,7 +229,7 @@ def _explain_missing_count(facts: Facts) -> str:
 
 def _archive_notes(facts: Facts, *, needs_disclaimer: bool) -> Iterator[str]:
     """Yield the sentences that say why the archive may show too few of a domain's ads."""
-    comparison, activity = facts.numbers, facts.activity
+    comparison, activity = facts.comparison, facts.activity
     if comparison.is_baseline_lower_bound or activity.is_undercounted(comparison.first, facts.day):
         yield _RARE_ADS_NOTE
     if facts.is_taken_down:
@@ -240,11 +240,11 @@ def _archive_notes(facts: Facts, *, needs_disclaimer: bool) -> Iterator[str]:
 
 def _count_suffix(facts: Facts, today: date) -> str:
     """Return the main number's suffix: " on average", or the day of an older count."""
-    if not facts.numbers.is_average:
-        return count_date_suffix(facts.numbers, today)
+    if not facts.comparison.is_average:
+        return count_date_suffix(facts.comparison, today)
     # An average stands for the whole period even if it lacks the last day, unless it is zero.
     last_needed_day = facts.period.last
-    if facts.numbers.ads:
+    if facts.comparison.ads:
         last_needed_day -= _DAY
     if facts.day >= last_needed_day:
         return _(" on average")
@@ -285,7 +285,7 @@ def describe_top_rival(
     """
 
     def prominence(domain: DomainName) -> tuple[float, float]:
-        comparison = rivals[domain].facts.numbers
+        comparison = rivals[domain].facts.comparison
         ads = comparison.ads or 0
         trend_size = comparison.direction * (ads - (comparison.before or 0))
         return trend_size, ads
@@ -353,7 +353,7 @@ def _describe_no_new_ads(facts: Facts, known_until: date, today: date) -> str:
 
 def _explain_mismatch(facts: Facts) -> str:
     """Explain an apparent mismatch: more new ads than the average, or too few for its rise."""
-    comparison, activity, period = facts.numbers, facts.activity, facts.period
+    comparison, activity, period = facts.comparison, facts.activity, facts.period
     if not (comparison.is_average and comparison.ads) or activity.completeness.is_lower_bound:
         return ""
     average = rounded(comparison.ads)

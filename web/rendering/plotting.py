@@ -53,7 +53,7 @@ def build_chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
             markers.append(marker)
     chart = plot_counts(facts.activity, axis)
     markers += _removal_markers(facts.activity, axis, today)
-    return replace(chart, events=markers, averages=list(_average_lines(facts.numbers)))
+    return replace(chart, events=markers, averages=list(_average_lines(facts.comparison)))
 
 
 def plot_counts(activity: Activity, axis: TimeAxis) -> ActivityChart:

@@ -25,11 +25,11 @@ class _Row:
 
 @dataclass(frozen=True, slots=True)
 class _Chapter:
-    listed: Sequence[_Row]
-    folded: Sequence[_Row]
+    main_rows: Sequence[_Row]
+    collapsed_rows: Sequence[_Row]
     more: int
     """How many changes the report counts without showing them as main rows."""
-    further: RivalRows | None = None
+    group: RivalRows | None = None
     """In the form: the rival's changes, if its collapsed rows have a common checkbox."""
     has_ads: bool = False
     is_included: bool = True
@@ -71,28 +71,33 @@ def _has_only_earlier_removal(changes: RivalRows, first: date) -> bool:
 
 def _client_chapter(included: RivalRows) -> _Chapter:
     """Return the client's view. A single extra row is listed: counting it would save no space."""
-    listed = [_Row(change) for change in included.main_rows]
-    further = [_Row(change) for change in included.collapsed_rows]
-    if included.more == len(further) == 1:
-        return _Chapter(listed + further, (), 0)
-    return _Chapter(listed, further, included.more)
+    main_rows = [_Row(change) for change in included.main_rows]
+    collapsed_rows = [_Row(change) for change in included.collapsed_rows]
+    if included.more == len(collapsed_rows) == 1:
+        return _Chapter(main_rows + collapsed_rows, (), 0)
+    return _Chapter(main_rows, collapsed_rows, included.more)
 
 
 def _form_chapter(included: _Chapter, offered: RivalRows, *, is_group_ticked: bool) -> _Chapter:
     """Return the author's view of a chapter, in which unticked rows keep their positions."""
     # `offered` has all rows, whether ticked or not. Rows may share a key, and only the first gets
     # form fields. A lone collapsed row is shown as a main row (`is_short`).
-    included_keys = {row.change.key for row in (*included.listed, *included.folded)}
+    included_keys = {row.change.key for row in (*included.main_rows, *included.collapsed_rows)}
     is_short = is_group_ticked and offered.more == len(offered.collapsed_rows) <= 1
-    listed = [row for row in included.listed if is_mention(row.change)]
-    collapsed = []
+    main_rows = [row for row in included.main_rows if is_mention(row.change)]
+    collapsed_rows = []
     with_fields: set[str] = set()
     for index, change in enumerate(offered.rows):
         row = _Row(change, change.key in included_keys, change.key not in with_fields)
         with_fields.add(change.key)
         is_main = index < len(offered.main_rows)
         if is_main or is_short or (row.is_included and not included.more):
-            listed.append(row)
+            main_rows.append(row)
         else:
-            collapsed.append(row)
-    return replace(included, listed=listed, folded=collapsed, further=None if is_short else offered)
+            collapsed_rows.append(row)
+    return replace(
+        included,
+        main_rows=main_rows,
+        collapsed_rows=collapsed_rows,
+        group=None if is_short else offered,
+    )

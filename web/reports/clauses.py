@@ -68,12 +68,12 @@ def figures_clause(sentence: str, shown: ShownFacts) -> Clause:
     """Split a sentence about ad counts, so "down from" and "none since" can each be removed."""
     idle = shown.idle_dependency.split()
     before, phrase, after = sentence.rpartition(shown.phrase)
-    if not shown.facts.numbers.ads:
+    if not shown.facts.comparison.ads:
         return Clause((sentence,), idle)
     if not phrase:
         return Clause((sentence,))
     # For example: count "12 running ads", baseline ", down from about 40", caveat "; none since …".
     baseline, caveat = shown.endings
-    fall = () if shown.facts.numbers.is_average else shown.fall_dependency.split()
+    fall = () if shown.facts.comparison.is_average else shown.fall_dependency.split()
     count = phrase.removesuffix(baseline + caveat)
     return Clause((before, count, Clause((baseline,), fall), Clause((caveat,), idle), after))

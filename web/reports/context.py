@@ -134,7 +134,7 @@ def _mixes_averages_with_daily_counts(
     """Return whether to explain that the table's averages differ from the counts in the news."""
     for rival in report.ticked_changes:
         shown = facts.get(rival.domain)
-        if shown is not None and shown.facts.numbers.is_average and shown.chart.events:
+        if shown is not None and shown.facts.comparison.is_average and shown.chart.events:
             return True
     return False
 

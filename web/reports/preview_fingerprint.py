@@ -43,7 +43,7 @@ def _underlying_data(report: CompetitorReport) -> object:
     figures = [
         (
             domain,
-            facts.numbers,
+            facts.comparison,
             sorted(facts.activity.started_by_format(facts.period.first, facts.period.last).items()),
         )
         for domain, facts in report.facts.items()

@@ -159,14 +159,14 @@ def describe_rivals_without_rows(
     sentences = {}
     for domain in facts.keys() - with_rows - {report.options.client}:
         shown, name = facts[domain], isolate_bidi(report.names[domain.name])
-        numbers = shown.facts.numbers
-        if numbers.ads is None or numbers.is_outdated:
+        comparison = shown.facts.comparison
+        if comparison.ads is None or comparison.is_outdated:
             words = _("We have no figures for {} in this period.").format(name)
         elif domain not in changed and key_of_figures(report) not in report.left_out:
             words = _("{} had {}.").format(name, shown.phrase)
             if shown.formats:
                 words += f" {shown.formats}"
-        elif numbers.ads or shown.facts.ads or shown.facts.unread_ads:
+        elif comparison.ads or shown.facts.ads or shown.facts.unread_ads:
             words = _("{} advertised in this period.").format(name)
         else:
             words = _("We have no ads of {} to show.").format(name)

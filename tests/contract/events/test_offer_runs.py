@@ -30,7 +30,7 @@ def read_offers(shop, first, last):
 def offers(shop, first=-29, last=0):
     """Return words, state and number of ads of each offer, and whether it runs on the last day."""
     found = read_offers(shop, first, last)
-    return [(one.headline, one.state, one.ads, bool(one.run)) for one in found]
+    return [(one.headline, one.state, one.ads, bool(one.current_run)) for one in found]
 
 
 def edit(shop, day, headline):
@@ -163,4 +163,4 @@ def test_a_current_offer_is_quoted_and_dated_by_its_own_ads(shop, older, until, 
 
     [offer] = read_offers(shop, -29, 0)
 
-    assert (offer.headline, offer.run.since) == ("30% Off Boots", shop.at(since).date())
+    assert (offer.headline, offer.current_run.since) == ("30% Off Boots", shop.at(since).date())
