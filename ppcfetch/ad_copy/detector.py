@@ -30,7 +30,7 @@ from ppcfetch.ad_copy.history import (
     ads_of,
     best_phrase,
 )
-from ppcfetch.ad_copy.messages import is_rewording, is_worth_reading
+from ppcfetch.ad_copy.messages import is_new_message, is_rewording
 from ppcfetch.ad_copy.misreadings import flag_misreadings, without_misread_repeats
 from ppcfetch.ad_copy.offer_changes import OfferChangeDetector
 from ppcfetch.ad_copy.phrase import Phrase, numberless_key, terms_of
@@ -218,7 +218,7 @@ class CopyChangeDetector:
             return event.replacing(with_other_number)
         if is_rewording(phrase, self._known_words):
             return build_event(CopyChangeKind.VARIANT, day, shown)
-        if not is_reported and is_worth_reading(self._history, shown, self._known_words):
+        if not is_reported and is_new_message(self._history, shown, self._known_words):
             return build_event(CopyChangeKind.NEW_PHRASE, day, shown)
         return build_event(CopyChangeKind.RARE_PHRASE, day, shown)
 

@@ -18,7 +18,7 @@ from ppcfetch.ad_copy.amount_events import reevaluate
 from ppcfetch.ad_copy.copy_changes import ENDING_KINDS
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, Sighting, is_reliably_read
-from ppcfetch.ad_copy.messages import is_worth_reading
+from ppcfetch.ad_copy.messages import is_widespread_message
 from ppcfetch.ad_copy.offer_keys import exact_offer_hash
 from ppcfetch.ad_copy.slots import find_families
 from ppcfetch.days import RECENT_PERIOD
@@ -136,7 +136,7 @@ class EventReviser:
         may_be_promoted = kind is CopyChangeKind.RARE_PHRASE and has_gained_ads
         if has_older_template:
             kind = CopyChangeKind.VARIANT
-        elif may_be_promoted and is_worth_reading(self._history, shown):
+        elif may_be_promoted and is_widespread_message(self._history, shown):
             kind = CopyChangeKind.NEW_PHRASE
         event.change = replace(event.change, kind=kind, family=family)
 

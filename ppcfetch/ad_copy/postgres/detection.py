@@ -26,7 +26,7 @@ from ppcfetch.ad_copy.postgres.pending import (
 )
 from ppcfetch.ad_copy.postgres.redetection import continue_upgrade
 from ppcfetch.ad_copy.postgres.review import review_stopped
-from ppcfetch.ad_copy.postgres.rules_upgrade import read_rules
+from ppcfetch.ad_copy.postgres.rules_upgrade import read_or_begin_upgrade
 from ppcfetch.ad_copy.postgres.stored_history import StoredHistory
 from ppcfetch.events.day_queue import Progress, QueuedDays
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -56,7 +56,7 @@ def write_copy_changes(connection: Connection, queued: QueuedDays, limit: int = 
 def _write_events(batch: Batch, news_from: date | None) -> Progress:
     """Take the steps in order, and stop at the first that fills the batch or has to wait."""
     # If the detection rules have changed, the stored text must be processed again first.
-    rules = read_rules(batch.connection, batch.domain)
+    rules = read_or_begin_upgrade(batch.connection, batch.domain)
     if rules.is_upgrading and continue_upgrade(batch, rules) is Progress.UNFINISHED:
         return Progress.UNFINISHED
     if _index_ocr_corrections(batch) is Progress.UNFINISHED:
@@ -73,7 +73,7 @@ def _write_events(batch: Batch, news_from: date | None) -> Progress:
     batch = replace(batch, read_ad_count=ready.read_ads)
     if evaluate_pending(batch, ready.groups) is Progress.UNFINISHED:
         return Progress.UNFINISHED
-    if not ready.is_everything_read:
+    if not ready.can_detect_endings:
         return Progress.WAITING  # An unread ad may still show an offer that seems to have ended.
     return review_stopped(batch, news_from)
 

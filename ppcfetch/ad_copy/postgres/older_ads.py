@@ -13,6 +13,7 @@ In the SQL, `OFFSET 0` makes PostgreSQL run a subquery as one index lookup per o
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
+from string.templatelib import Template
 from typing import NamedTuple
 
 from sqlalchemy import Connection
@@ -50,25 +51,26 @@ def read_active_ads(connection: Connection, domain: str) -> OlderAds:
     """Return cut-offs that select all active ads. `read_since_sql` defines which are active."""
     count_active_ads = t"""
         SELECT since, (
-            -- `ended` counts the ads last shown on a day. The empty advertiser ID holds the
-            -- domain's total.
+            -- Whole days are summed from `ad_days`, where `ended` counts the ads last shown on a
+            -- day, and the empty advertiser ID holds the domain's total.
             SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
-            WHERE domain = {domain} AND advertiser_id = '' AND day > first_day
+            WHERE domain = {domain} AND advertiser_id = '' AND day > cutoff_day
         ) + (
-            -- The cut-off falls within the first day, so that day's ads are counted one by one.
+            -- The cut-off falls in the middle of a day, so that day's ads are counted one by one.
             SELECT count(*) FROM ads
             WHERE format = ANY(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AND domain = {domain}
-                AND last_shown > since AND last_shown < {start_of_sql(t"first_day + 1")}
+                AND last_shown > since AND last_shown < {start_of_sql(t"cutoff_day + 1")}
         )
         FROM (SELECT {read_since_sql(domain)} AS since OFFSET 0) cutoff,
-            {archive_day_sql(t"since")} AS first_day
+            {archive_day_sql(t"since")} AS cutoff_day
     """
     since, active_count = run_sql(connection, count_active_ads).one()
     return OlderAds(
         domain,
+        # Every ad is within these two cut-offs, so every active ad counts as older.
         found_by_check_id=_MAX_CHECK_ID,
         began_before=FAR_FUTURE,
-        active_from=since + timedelta(microseconds=1),  # `since` itself is excluded.
+        active_from=since + timedelta(microseconds=1),  # The first instant after `since`.
         active_count=active_count,
     )
 
@@ -81,34 +83,37 @@ class Coverage(NamedTuple):
     """The preview limit, if enough ads are read but the domain has more active ads than that."""
 
 
-def read_coverage(connection: Connection, older: OlderAds) -> Coverage:
-    """Find out whether enough of the older ads are read."""
-    # An ad counts as read if it has text (`wording`), or awaits neither its download nor OCR
-    # (`to_transcribe`), as after a failed preview or a deleted picture. `is_ad_read` waits for OCR
-    # only in text ads.
-    has_read_most_of_limit = t"""EXISTS (
+def _has_read_most_of_limit_sql() -> Template:
+    """Return SQL for whether the number of read ads has reached 90% of the preview limit."""
+    return t"""EXISTS (
         SELECT FROM ad_content
         WHERE domain = cutoffs.domain AND (
-            wording IS NOT NULL
+            wording IS NOT NULL -- We have the ad's text,
+            -- or none will come: the download is over, and no picture awaits OCR.
             OR (state <> 'waiting' AND (NOT to_transcribe OR picture IS NULL))
         )
-        -- Testing for a row at this offset avoids counting all the rows.
+        -- A row exists after skipping N - 1 rows if there are at least N. That saves a full count.
         OFFSET greatest(previews.max_ads * 9 / 10 - 1, 0)
     )"""
+
+
+def _has_unread_older_ad_sql() -> Template:
+    """Return SQL for whether any ad within the `cutoffs` is still unread."""
     is_ad_read = t"""EXISTS (
         SELECT FROM ad_content
         WHERE domain = ads.domain AND advertiser_id = ads.advertiser_id
             AND creative_id = ads.creative_id
             AND (
-                wording IS NOT NULL
+                wording IS NOT NULL -- We have the ad's text,
                 OR (
+                    -- or the download is over, and no OCR is awaited. Only text ads wait for OCR.
                     state <> 'waiting'
                     AND (NOT to_transcribe OR picture IS NULL OR ads.format <> {_TEXT_AD:literal})
                 )
             )
         OFFSET 0
     )"""
-    has_unread_older_ad = t"""EXISTS (
+    return t"""EXISTS (
         SELECT FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS wanted (format)
         CROSS JOIN LATERAL (
             SELECT FROM ads
@@ -124,6 +129,10 @@ def read_coverage(connection: Connection, older: OlderAds) -> Coverage:
             LIMIT 1
         ) unread
     )"""
+
+
+def read_coverage(connection: Connection, older: OlderAds) -> Coverage:
+    """Find out whether enough of the older ads are read."""
     # Returns one row if enough ads are read, and otherwise none.
     query = t"""
         SELECT CASE WHEN cutoffs.active > previews.max_ads THEN previews.max_ads END AS read_ads
@@ -135,13 +144,14 @@ def read_coverage(connection: Connection, older: OlderAds) -> Coverage:
                 {older.active_count} AS active
             OFFSET 0 -- The plan must not depend on the statistics of one domain.
         ) cutoffs, (
+            -- The workers publish their settings as JSON. Without that row, there is no limit.
             SELECT max(CAST(CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' AS bigint)) AS max_ads
             FROM facts
             WHERE name = 'settings of workers'
         ) previews
         WHERE CASE WHEN cutoffs.active > previews.max_ads
-            THEN {has_read_most_of_limit}
-            ELSE NOT {has_unread_older_ad}
+            THEN {_has_read_most_of_limit_sql()}
+            ELSE NOT {_has_unread_older_ad_sql()}
         END
     """
     row = run_sql(connection, query).one_or_none()
@@ -170,11 +180,16 @@ def read_newest_unread(connection: Connection, domain: str, since: date) -> date
 
 
 def awaits_rereading(connection: Connection, domain: str, models: Sequence[str]) -> bool:
-    """Return whether OCR may retry older pictures, given the `models` that read the new ads."""
-    # Many pictures were tried in the same way. These four values describe one kind of attempt.
+    """Return whether OCR will read older pictures again, and so may find an offer in them.
+
+    `models` are the OCR models that have read the new ads.
+    """
+    # Thousands of pictures share a few kinds of OCR attempt. The query lists those kinds.
     attempt = t"""
-        coalesce(tried_version, 0), read_by IS NOT NULL, source IS NULL,
-        coalesce(tried_models, '{{}}')
+        coalesce(tried_version, 0), -- ocr_version
+        read_by IS NOT NULL, -- is_read
+        source IS NULL, -- is_wordless
+        coalesce(tried_models, '{{}}') -- models
     """
     query = t"""
         WITH RECURSIVE attempts (ocr_version, is_read, is_wordless, models) AS (

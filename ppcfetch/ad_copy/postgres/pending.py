@@ -11,14 +11,16 @@ Until a version is evaluated, its column `pending` says how to report its copy c
 - `past`: the copy changes are inferred from the ads' dates, and are not news.
 - `inherited`: a release before 0.5 may have reported the ad, so its copy changes are backdated.
 - `corrected`: better OCR has corrected the text, which is not a copy change.
+
+In the SQL, `OFFSET 0` makes PostgreSQL run a subquery as one index lookup per outer row.
 """
 
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, datetime, timedelta
-from typing import Any, NamedTuple
+from typing import Literal, NamedTuple
 
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection
 
 from ppcfetch.ad_copy.postgres.older_ads import OlderAds, awaits_rereading, read_coverage
 from ppcfetch.catalogue.figures import new_ad_cutoff
@@ -32,12 +34,15 @@ _PAST_TIMEOUT = timedelta(days=1)
 INFERRED = frozenset({"past", "first"})
 """The values of `pending` whose copy changes no check has seen."""
 
+type PendingState = Literal["news", "first", "past", "inherited", "corrected"]
+
 
 class NewsBoundary(NamedTuple):
     """Where the earliest pending news begins.
 
-    A `past` version is *after* the boundary if a later check found it, and it began on `day` or
-    later. It is then no older than the news, and must not be evaluated before the news.
+    `past` versions are normally evaluated first, as the history that news is compared with. But one
+    that a check after `check_id` found, and that began on `day` or later, is no older than the
+    news. It is *after* the boundary, and is evaluated last.
     """
 
     check_id: int
@@ -47,7 +52,7 @@ class NewsBoundary(NamedTuple):
 class PendingGroup(NamedTuple):
     """Pending versions whose copy changes are reported in the same way."""
 
-    pending: str
+    pending: PendingState
     check_id: int = 0
     checked_at: datetime | None = None
     """When their check ended."""
@@ -56,12 +61,34 @@ class PendingGroup(NamedTuple):
     is_after_boundary: bool = False
 
 
+class _CheckGroup(NamedTuple):
+    """The versions that one check has left in one pending state."""
+
+    pending: PendingState
+    check_id: int
+    recorded_at: datetime
+    """When the first of the versions was stored."""
+    checked_at: datetime | None
+    """When the check ended. None unless it is complete."""
+    previous_check_id: int
+    previous_check_at: datetime | None
+    """When the complete check before it ended. Without such a check, this is None and the ID 0."""
+
+    @property
+    def new_ads_from(self) -> datetime | None:
+        """The earliest start of an ad that was new in this check. None without two checks."""
+        if self.checked_at is None or self.previous_check_at is None:
+            return None
+        # The clock may have been set back between the two checks.
+        return new_ad_cutoff(min(self.previous_check_at, self.checked_at))
+
+
 class Readiness(NamedTuple):
     """The groups of versions that can be evaluated now."""
 
     groups: Sequence[PendingGroup]
-    is_everything_read: bool
-    """Whether all active ads are read and no other version waits, so that endings are certain."""
+    can_detect_endings: bool
+    """Whether all active ads are read and no group waits. Only then is an absent offer gone."""
     read_ads: int | None = None
     """How many of the active ads count as read, if not all."""
 
@@ -74,28 +101,32 @@ def read_readiness(
     `active_ads` must select all active ads of the domain.
     """
     coverage = read_coverage(connection, active_ads)
-    group_rows = _select_pending_groups(connection, active_ads.domain, first_check_id)
-    ready_rows = _ready_groups(
-        connection, group_rows, active_ads, now, is_all_read=coverage.is_enough
+    check_groups = _select_pending_groups(connection, active_ads.domain, first_check_id)
+    ready_groups = _select_ready(
+        connection, check_groups, active_ads, now, is_all_read=coverage.is_enough
     )
-    nothing_ready = Readiness((), is_everything_read=False)
-    if not ready_rows and not coverage.is_enough:
+    nothing_ready = Readiness((), can_detect_endings=False)
+    if not ready_groups and not coverage.is_enough:
         return nothing_ready
     # Query this last, so that all text that was counted as read is also stored as versions.
     if has_queued_text(connection, active_ads.domain):
         return nothing_ready
 
-    is_everything_read = coverage.is_enough and len(ready_rows) == len(group_rows)
-    return Readiness(_order_groups(ready_rows, group_rows), is_everything_read, coverage.read_ads)
+    can_detect_endings = coverage.is_enough and len(ready_groups) == len(check_groups)
+    return Readiness(
+        _order_groups(ready_groups, check_groups), can_detect_endings, coverage.read_ads
+    )
 
 
 def _select_pending_groups(
     connection: Connection, domain: str, first_check_id: int
-) -> Sequence[Row[Any]]:
-    """Return a row for each value of `pending` and check, with the complete check before it."""
+) -> Sequence[_CheckGroup]:
+    """Return a domain's groups: those that are `past`, then the others, each in order of checks."""
     query = t"""
-        SELECT waiting.*, own.finished_at AS checked_at,
-            previous.id AS previous_check_id, previous.finished_at AS previous_check_at
+        SELECT waiting.pending, waiting.fetch_id AS check_id, waiting.recorded_at,
+            own.finished_at AS checked_at,
+            coalesce(previous.id, 0) AS previous_check_id,
+            previous.finished_at AS previous_check_at
         FROM (
             SELECT pending, fetch_id, min(recorded_at) AS recorded_at FROM ad_versions
             WHERE domain = {domain} AND pending <> 'corrected' GROUP BY pending, fetch_id
@@ -104,12 +135,14 @@ def _select_pending_groups(
         LEFT JOIN LATERAL (
             SELECT id, finished_at FROM complete_checks
             WHERE domain = {domain} AND id < waiting.fetch_id
-                AND (NOT has_recent_gap OR id = {first_check_id}) -- As in `wording_queue`.
+                -- A check with a recent gap has missed some running ads. The first check counts
+                -- even so, or nothing after it would ever be news.
+                AND (NOT has_recent_gap OR id = {first_check_id})
             ORDER BY id DESC LIMIT 1
         ) previous ON true
-        ORDER BY pending = 'past' DESC, fetch_id, pending
+        ORDER BY pending = 'past' DESC, check_id, pending
     """
-    return run_sql(connection, query).all()
+    return [_CheckGroup(**row._asdict()) for row in run_sql(connection, query)]
 
 
 def has_queued_text(connection: Connection, domain: str) -> bool:
@@ -138,7 +171,7 @@ def read_pending_ids(
     connection: Connection, domain: str, group: PendingGroup, limit: int
 ) -> list[int]:
     """Return up to `limit` version IDs of a group, the earliest first."""
-    is_of_check = t"(fetch_id = {group.check_id}) IS NOT false"
+    is_of_check = t"(fetch_id = {group.check_id}) IS NOT false"  # Also true without a check.
     if group.pending in {"past", "corrected"}:
         is_of_check = t"true"  # These groups span all checks.
 
@@ -166,59 +199,58 @@ def read_pending_ids(
     return list(run_sql(connection, version_ids_query).scalars())
 
 
-def _ready_groups(
+def _select_ready(
     connection: Connection,
-    group_rows: Sequence[Row[Any]],
+    check_groups: Sequence[_CheckGroup],
     active_ads: OlderAds,
     now: datetime,
     *,
     is_all_read: bool,
-) -> list[Row[Any]]:
+) -> list[_CheckGroup]:
     """Return the ready groups: the inferred ones, then those that checks saw, oldest first."""
-    inferred = [row for row in group_rows if row.pending in INFERRED]
-    observed = [row for row in group_rows if row.pending not in INFERRED]
+    inferred = [group for group in check_groups if group.pending in INFERRED]
+    observed = [group for group in check_groups if group.pending not in INFERRED]
 
     ready_observed = []
-    for row in observed:
+    for group in observed:
         # Checks are evaluated in order, so a group that waits also holds back all later groups.
-        if not is_all_read and not _are_older_ads_read(connection, row, active_ads):
+        if not is_all_read and not _are_older_ads_read(connection, group, active_ads):
             break
-        if _waits_for_ocr_retry(connection, row, active_ads.domain, now):
+        if _waits_for_ocr_retry(connection, group, active_ads.domain, now):
             break
-        ready_observed.append(row)
+        ready_observed.append(group)
 
-    # Inferred versions are the history that news is compared with, so a ready check frees them.
-    has_timed_out = any(row.recorded_at <= now - _PAST_TIMEOUT for row in inferred)
+    # News is compared with the inferred versions, so those cannot wait once any news is ready.
+    has_timed_out = any(group.recorded_at <= now - _PAST_TIMEOUT for group in inferred)
     if ready_observed or is_all_read or has_timed_out:
         return inferred + ready_observed
     return []
 
 
-def _are_older_ads_read(connection: Connection, group_row: Row[Any], active_ads: OlderAds) -> bool:
-    """Test the ads that the previous check knew, and those that began too early to be new."""
+def _are_older_ads_read(connection: Connection, group: _CheckGroup, active_ads: OlderAds) -> bool:
+    """Return whether the ads are read that the previous check knew, or that are not new."""
     older = active_ads
-    if _has_previous_check(group_row):
+    if new_ads_from := group.new_ads_from:
         older = replace(
             active_ads,
-            found_by_check_id=group_row.previous_check_id,
-            began_before=_new_ad_cutoff(group_row),
+            found_by_check_id=group.previous_check_id,
+            began_before=new_ads_from,
         )
     return read_coverage(connection, older).is_enough
 
 
 def _waits_for_ocr_retry(
-    connection: Connection, group_row: Row[Any], domain: str, now: datetime
+    connection: Connection, group: _CheckGroup, domain: str, now: datetime
 ) -> bool:
-    if group_row.pending != "news":
+    if group.pending != "news":
         return False
-    if group_row.checked_at and group_row.checked_at <= now - OCR_RETRY_TIMEOUT:
+    if group.checked_at and group.checked_at <= now - OCR_RETRY_TIMEOUT:
         return False
-    models = _read_ocr_models(connection, domain, group_row.fetch_id)
+    models = _read_ocr_models(connection, domain, group.check_id)
     return awaits_rereading(connection, domain, models)
 
 
 def _read_ocr_models(connection: Connection, domain: str, check_id: int) -> Sequence[str]:
-    # `OFFSET 0`, here and above, makes PostgreSQL run the subquery as one index lookup per row.
     query = t"""
         SELECT DISTINCT split_part(read_by, '/', 1) FROM ad_versions
         CROSS JOIN LATERAL (
@@ -233,40 +265,31 @@ def _read_ocr_models(connection: Connection, domain: str, check_id: int) -> Sequ
 
 
 def _order_groups(
-    ready_rows: Sequence[Row[Any]], all_rows: Sequence[Row[Any]]
+    ready_groups: Sequence[_CheckGroup], all_groups: Sequence[_CheckGroup]
 ) -> list[PendingGroup]:
     """Put the `past` versions before the other groups, except those after the `NewsBoundary`."""
-    past_rows = []
+    past_groups = []
     other_groups = []
-    for row in ready_rows:
-        if row.pending == "past":
-            past_rows.append(row)
+    for group in ready_groups:
+        if group.pending == "past":
+            past_groups.append(group)
         else:
-            other_groups.append(PendingGroup(row.pending, row.fetch_id, row.checked_at))
-    if not past_rows:
+            other_groups.append(PendingGroup(group.pending, group.check_id, group.checked_at))
+    if not past_groups:
         return other_groups
 
     # One group covers the `past` versions of all checks.
-    boundary = _find_news_boundary(all_rows)
-    past = PendingGroup("past", past_rows[0].fetch_id, boundary=boundary)
+    boundary = _find_news_boundary(all_groups)
+    past = PendingGroup("past", past_groups[0].check_id, boundary=boundary)
     groups = [past, *other_groups]
-    if boundary and len(ready_rows) == len(all_rows):
+    is_any_group_waiting = len(ready_groups) < len(all_groups)
+    if boundary and not is_any_group_waiting:
         groups.append(past._replace(is_after_boundary=True))
     return groups
 
 
-def _find_news_boundary(group_rows: Sequence[Row[Any]]) -> NewsBoundary | None:
-    for row in group_rows:
-        if row.pending not in INFERRED and _has_previous_check(row):
-            return NewsBoundary(row.fetch_id, archive_day(_new_ad_cutoff(row)))
+def _find_news_boundary(check_groups: Sequence[_CheckGroup]) -> NewsBoundary | None:
+    for group in check_groups:
+        if group.pending not in INFERRED and group.new_ads_from:
+            return NewsBoundary(group.check_id, archive_day(group.new_ads_from))
     return None
-
-
-def _has_previous_check(group_row: Row[Any]) -> bool:
-    """Return whether a group's check is complete, and can be compared with an earlier check."""
-    return bool(group_row.previous_check_id and group_row.checked_at)
-
-
-def _new_ad_cutoff(group_row: Row[Any]) -> datetime:
-    # The clock may have been set back between the two checks.
-    return new_ad_cutoff(min(group_row.previous_check_at, group_row.checked_at))

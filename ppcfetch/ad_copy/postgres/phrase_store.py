@@ -26,6 +26,7 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.phrase import HIDDEN_MARKER, Phrase, search_keys
 from ppcfetch.ad_copy.phrasebook import MAX_PHRASES_PER_KEY, Phrasebook
+from ppcfetch.ad_copy.postgres.pending import PendingState
 from ppcfetch.ad_copy.splitting import Piece, Place, split_ad
 from ppcfetch.archive.content import TextOrigin
 from ppcfetch.days import archive_day
@@ -36,12 +37,15 @@ _TERMS_DECODER = msgspec.json.Decoder(Terms)
 _MAX_REDACTED_PHRASES = 1_000
 _IDLE_MILLISECONDS_PER_VERSION = 50
 
+type _PhrasesByPiece = Mapping[tuple[str, Piece], Sequence[Phrase]]
+"""The phrases that each advertiser's pieces of unparsed text have become."""
+
 
 class ReportingMode(NamedTuple):
     """How to report a version's changes: the check to credit, and the value of `pending`."""
 
     check_id: int
-    pending: str
+    pending: PendingState
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,37 +70,29 @@ class _AdText(NamedTuple):
     """Identifies the picture that OCR has read. None if the text is exact."""
     replaced_on: date | None = None
 
+    def phrases(self, advertiser_id: str, phrases_by_piece: _PhrasesByPiece) -> list[Phrase]:
+        """Return the text's phrases in their order."""
+        phrases: list[Phrase] = []
+        for piece in self.pieces:
+            phrases += phrases_by_piece[advertiser_id, piece]
+        return phrases
+
 
 def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -> None:
     """Store each ad's present text as its current version. The domain must be locked."""
     ads_by_key = {(ad.advertiser_id, ad.creative_id): ad for ad in ads}
     rows = _select_ad_texts(connection, domain, ads_by_key)
-    texts_by_row = [_split_texts(row) for row in rows]
-
-    # Look up the phrases of all ads together, and store those that are new.
-    all_pieces = []
-    for row, texts in zip(rows, texts_by_row, strict=True):
-        for text in texts:
-            all_pieces += [(row.advertiser_id, piece) for piece in text.pieces]
-    extend_idle_timeout(connection, len(rows))
-    phrasebook = open_phrasebook(connection, domain)
-    phrases_by_piece = phrasebook.read(all_pieces)
-    store_phrases(connection, domain, phrasebook.added)
-
-    def phrases_of(ad: NewWords, text: _AdText) -> list[Phrase]:
-        phrases: list[Phrase] = []
-        for piece in text.pieces:
-            phrases += phrases_by_piece[ad.advertiser_id, piece]
-        return phrases
+    ad_texts = [(row, _split_texts(row)) for row in rows]
+    phrases_by_piece = _store_new_phrases(connection, domain, ad_texts)
 
     new_versions = []
-    for row, texts in zip(rows, texts_by_row, strict=True):
+    for row, texts in ad_texts:
         ad = ads_by_key[row.advertiser_id, row.creative_id]
         if not row.version_id:
             # The ad is new to us. Each of its texts begins when the previous text is replaced.
             edited_on = None
             for text in texts:
-                phrases = phrases_of(ad, text)
+                phrases = text.phrases(ad.advertiser_id, phrases_by_piece)
                 new_versions.append(
                     _version_row(ad, ad.if_first, text, phrases, edited_on=edited_on)
                 )
@@ -104,7 +100,7 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
             continue
 
         [text] = texts
-        phrases = phrases_of(ad, text)
+        phrases = text.phrases(ad.advertiser_id, phrases_by_piece)
         has_same_phrases = [phrase.id for phrase in phrases] == row.phrase_ids
         if ad.if_edit and _is_edited(row, has_same_phrases=has_same_phrases):
             mark_replaced = t"""
@@ -118,6 +114,21 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
             # The ad was only read again, so correct its current version in place.
             correct_versions(connection, {row.version_id: phrases}, "corrected")
     _insert_versions(connection, domain, new_versions)
+
+
+def _store_new_phrases(
+    connection: Connection, domain: str, ad_texts: Sequence[tuple[Row[Any], list[_AdText]]]
+) -> _PhrasesByPiece:
+    """Look up the phrases of all the ads together, and store those that are new."""
+    all_pieces = []
+    for row, texts in ad_texts:
+        for text in texts:
+            all_pieces += [(row.advertiser_id, piece) for piece in text.pieces]
+    extend_idle_timeout(connection, len(ad_texts))
+    phrasebook = open_phrasebook(connection, domain)
+    phrases_by_piece = phrasebook.read(all_pieces)
+    store_phrases(connection, domain, phrasebook.added)
+    return phrases_by_piece
 
 
 def _select_ad_texts(
@@ -162,7 +173,7 @@ def _split_texts(row: Row[Any]) -> list[_AdText]:
     pieces = split_ad(row.headline, row.description, row.sitelinks, is_exact=is_exact)
     picture = None
     if not is_exact:
-        picture = row.picture or b""
+        picture = row.picture or b""  # None would mean exact text, so a lost picture is empty.
     return [*texts, _AdText(pieces, picture)]
 
 
@@ -180,7 +191,9 @@ def _split_earlier_text(creative_id: str, earlier: Mapping[str, Any]) -> _AdText
 def _is_edited(row: Row[Any], *, has_same_phrases: bool) -> bool:
     """Return whether an ad's preview differs from that of its current version."""
     if row.source == TextOrigin.SCRIPT:
-        return row.version_picture is not None or not has_same_phrases
+        was_a_picture = row.version_picture is not None
+        return was_a_picture or not has_same_phrases
+    # Other words from the same picture are only a better reading.
     return bool(row.version_picture != row.picture)
 
 
@@ -235,7 +248,7 @@ def extend_idle_timeout(connection: Connection, versions: int) -> None:
 
 
 def correct_versions(
-    connection: Connection, phrases: Mapping[int, Sequence[Phrase]], pending: str
+    connection: Connection, phrases: Mapping[int, Sequence[Phrase]], pending: PendingState
 ) -> None:
     """Replace the phrases of versions, by version ID, and set `pending` where it is NULL.
 
@@ -245,7 +258,7 @@ def correct_versions(
     for version_id, new_phrases in phrases.items():
         columns = phrase_columns(new_phrases)
         updates.append(t"""
-            WITH unseen AS (DELETE FROM sightings WHERE version_id = {version_id})
+            WITH deleted_sightings AS (DELETE FROM sightings WHERE version_id = {version_id})
             UPDATE ad_versions SET
                 phrase_ids = CAST({columns["phrase_ids"]} AS integer[]),
                 offer_topics = CAST({columns["offer_topics"]} AS integer[]),
@@ -260,6 +273,7 @@ def correct_versions(
 def open_phrasebook(connection: Connection, domain: str) -> Phrasebook:
     """Return a phrasebook that loads a domain's phrases as it needs them."""
     # An operator can redact an advertiser's name, after which a phrase's stored keys no longer fit.
+    # A search would miss such phrases, so they are loaded in advance.
     redacted_ids_query = t"""
         SELECT id FROM phrases
         WHERE domain = {domain} AND strpos(text, {HIDDEN_MARKER:literal}) > 0
@@ -348,7 +362,8 @@ def read_phrases_by_key(
         ) found
     """
     rows = run_sql(connection, query, plan_once=True).all()
-    # `name_id` is the phrase that is quoted as context, usually the ad's headline.
+    # `name_id` is the phrase that is quoted as context, usually the ad's headline. A context may
+    # have a context of its own, hence the recursion.
     name_keys = {(row.domain, row.name_id) for row in rows if row.name_id}
     names = read_phrases_by_key(connection, name_keys)
     return {(row.domain, row.id): _phrase_from_row(row, names) for row in rows}
@@ -369,6 +384,7 @@ def phrase_columns(phrases: Iterable[Phrase]) -> dict[str, list[int]]:
 def _search_unloaded(
     connection: Connection, domain: str, loaded: set[int], keys: Collection[str]
 ) -> Iterable[Phrase]:
+    """Return the phrases with these keys that are not `loaded`, and add their IDs to that set."""
     missing = set(search_phrases(connection, domain, keys, MAX_PHRASES_PER_KEY)) - loaded
     loaded |= missing
     return read_phrases(connection, domain, missing).values()

@@ -33,7 +33,7 @@ def _redetect(batch: Batch, rules: rules_upgrade.RulesState, version_ids: Sequen
     loaded = batch.load_pending(version_ids)
     history, detector, versions = loaded.history, loaded.detector, [*loaded.versions.values()]
     # Loading has created phrases. Link them to their former IDs, which stored reports still use.
-    rules_upgrade.inherit_topics(batch.connection, rules, loaded.loader.new_quotations)
+    rules_upgrade.store_former_ids(batch.connection, rules, loaded.loader.new_quotations)
     outdated = rules_upgrade.read_outdated_near(batch.connection, rules, versions)
 
     changes = detector.judge(versions, is_inferred=True)

@@ -2,14 +2,17 @@
 
 Suppose that a new release learns that "Free delivery over $50" states no price. The price cuts that
 the old rules saw in such phrases must go, and nobody may be notified again of the real cuts.
-`redetection.continue_upgrade` takes these steps:
+The events that the old rules stored are now *outdated*. Once `read_or_begin_upgrade` has noticed
+the new rules, `redetection.continue_upgrade` takes these steps:
 
 1. `reparse_versions` parses each *version* (an ad's text over a range of days) into new phrases.
-2. The copy changes are detected again. Each updates a matching *outdated* event, which earlier
-   rules have stored. An event's column `move` holds its copy change as JSON.
+2. The copy changes are detected again. Each overwrites the outdated event that matches it, if any.
 3. `settle_outdated` keeps every other outdated event if it is still valid, or withdraws it.
 
 Meanwhile the domain's new text waits, as do notifications of its old copy changes.
+
+In the SQL, `events.move` is an event's `CopyChange` as JSON, and a *topic* is the ID that
+equivalent phrases share.
 """
 
 from collections import defaultdict
@@ -17,10 +20,10 @@ from collections.abc import Sequence
 from datetime import date, datetime
 from functools import cache
 from itertools import chain
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from zlib import crc32
 
-from sqlalchemy import Connection, Engine
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.ad_copy.event_log import CopyEvent
 from ppcfetch.ad_copy.history import AdVersion
@@ -81,7 +84,7 @@ def queue_outdated(engine: Engine) -> None:
         WITH outdated AS (
             SELECT domain FROM phrase_rules WHERE rules <> {_rules_checksum()}
         ), queued AS (
-            -- Despite its name, the task 'endings' detects all copy changes.
+            -- 'endings' is the stored name of the task that detects every kind of copy change.
             INSERT INTO event_queue (domain, task, first_day, last_day)
             SELECT domain, 'endings', current_date, current_date FROM outdated
             ON CONFLICT DO NOTHING
@@ -94,8 +97,8 @@ def queue_outdated(engine: Engine) -> None:
             run_sql(connection, statement)
 
 
-def read_rules(connection: Connection, domain: str) -> RulesState:
-    """Return a domain's state, and begin an upgrade if one is due.
+def read_or_begin_upgrade(connection: Connection, domain: str) -> RulesState:
+    """Return a domain's state, after beginning an upgrade if other rules have processed it.
 
     The domain's row of `event_queue` must be locked.
     """
@@ -103,14 +106,20 @@ def read_rules(connection: Connection, domain: str) -> RulesState:
     row = run_sql(connection, state_query).one_or_none()
     if row is not None and row.rules == _rules_checksum():
         return RulesState(*row)
+    return _begin_upgrade(connection, domain)
 
+
+def _begin_upgrade(connection: Connection, domain: str) -> RulesState:
+    """Record the present rules, and delete the search indexes so that no old phrase is found."""
     begin_upgrade = t"""
-        WITH unkeyed AS (DELETE FROM phrase_keys WHERE domain = {domain}),
-            unsighted AS (DELETE FROM sightings WHERE domain = {domain})
+        WITH deleted_keys AS (DELETE FROM phrase_keys WHERE domain = {domain}),
+            deleted_sightings AS (DELETE FROM sightings WHERE domain = {domain})
         INSERT INTO phrase_rules (domain, rules, first_phrase_id, next_version_id, is_upgrading)
-        SELECT {domain}, {_rules_checksum()}, coalesce(max(id), 0) + 1,
-            -- A domain without phrases has nothing to parse again, and nothing to upgrade.
-            CASE WHEN count(*) > 0 THEN 0 END, count(*) > 0
+        SELECT {domain}, {_rules_checksum()},
+            coalesce(max(id), 0) + 1 AS first_phrase_id,
+            -- Start before the first version. A domain without phrases has nothing to upgrade.
+            CASE WHEN count(*) > 0 THEN 0 ELSE NULL END AS next_version_id,
+            count(*) > 0 AS is_upgrading
         FROM phrases
         WHERE domain = {domain}
         ON CONFLICT (domain) DO UPDATE SET rules = excluded.rules,
@@ -132,32 +141,10 @@ def reparse_versions(connection: Connection, state: RulesState, limit: int) -> b
         ORDER BY id + 0 LIMIT {limit}
     """
     versions = run_sql(connection, versions_query).all()
-    old_ids = set(chain.from_iterable(version.phrase_ids for version in versions))
-    old_phrases = read_phrases(connection, domain, old_ids)
+    new_phrases = _parse_again(connection, state, versions)
 
-    # Turn the old phrases back into pieces of text, which the present rules then parse.
-    pieces_by_version = {}
-    for version in versions:
-        phrases = [old_phrases[phrase_id] for phrase_id in version.phrase_ids]
-        whole_ad = ". ".join(phrase.text for phrase in phrases)
-        pieces_by_version[version.id] = [
-            (version.advertiser_id, Piece(phrase.text, phrase.place, version.is_exact, whole_ad))
-            for phrase in phrases
-        ]
-    extend_idle_timeout(connection, len(versions))
-    phrasebook = open_phrasebook(connection, domain)
-    phrases_by_piece = phrasebook.read(chain.from_iterable(pieces_by_version.values()))
-    store_phrases(connection, domain, phrasebook.added)
-    inherit_topics(connection, state, phrasebook.added)
-
-    new_phrases: dict[int, list[Phrase]] = {}
-    for version_id, pieces in pieces_by_version.items():
-        new_phrases[version_id] = []
-        for piece in pieces:
-            new_phrases[version_id] += phrases_by_piece[piece]
-
-    # Step 2 evaluates the versions that are marked 'past', without making news. It must include
-    # those that were waiting as corrections by OCR.
+    # Marking a version 'past' makes step 2 search it for copy changes, without making news. Text
+    # that OCR has just corrected would not be searched, so it gets that mark too.
     correct_versions(connection, new_phrases, "past")
     mark_corrected_as_past = t"""
         UPDATE ad_versions SET pending = 'past' WHERE domain = {domain} AND pending = 'corrected'
@@ -172,16 +159,47 @@ def reparse_versions(connection: Connection, state: RulesState, limit: int) -> b
     return is_done
 
 
-def inherit_topics(connection: Connection, state: RulesState, new: Sequence[Phrase]) -> None:
-    """Record on new phrases the IDs by which earlier rules grouped their texts.
+def _parse_again(
+    connection: Connection, state: RulesState, versions: Sequence[Row[Any]]
+) -> dict[int, list[Phrase]]:
+    """Parse the versions' text with the present rules; store and return the phrases by version."""
+    old_ids = set(chain.from_iterable(version.phrase_ids for version in versions))
+    old_phrases = read_phrases(connection, state.domain, old_ids)
 
-    Those are topics (groups of equivalent phrases) and families (groups of similar changes).
+    # A `Piece` is a phrase's text before parsing.
+    pieces_by_version = {}
+    for version in versions:
+        phrases = [old_phrases[phrase_id] for phrase_id in version.phrase_ids]
+        whole_ad = ". ".join(phrase.text for phrase in phrases)
+        pieces_by_version[version.id] = [
+            (version.advertiser_id, Piece(phrase.text, phrase.place, version.is_exact, whole_ad))
+            for phrase in phrases
+        ]
+    extend_idle_timeout(connection, len(versions))
+    phrasebook = open_phrasebook(connection, state.domain)
+    phrases_by_piece = phrasebook.read(chain.from_iterable(pieces_by_version.values()))
+    store_phrases(connection, state.domain, phrasebook.added)
+    store_former_ids(connection, state, phrasebook.added)
+
+    new_phrases: dict[int, list[Phrase]] = {}
+    for version_id, pieces in pieces_by_version.items():
+        new_phrases[version_id] = []
+        for piece in pieces:
+            new_phrases[version_id] += phrases_by_piece[piece]
+    return new_phrases
+
+
+def store_former_ids(connection: Connection, state: RulesState, new: Sequence[Phrase]) -> None:
+    """Store with each new phrase the IDs that its text had before, in `former_topics`.
+
+    Saved reports use those IDs for the rows that a user has deselected. A row is identified by its
+    topic, or by its *family* if it groups similar changes, so both kinds of ID are kept.
     """
     domain = state.domain
     texts = [phrase.text for phrase in new]
     families_of_topic = t"""ARRAY(
         SELECT CAST(move ->> 'family' AS integer) FROM events
-        -- The concatenation makes PostgreSQL use the index by topic.
+        -- Only the index by topic matches `domain || ''`, so the planner cannot pick another.
         WHERE domain || '' = {domain} AND CAST(move ->> 'topic' AS integer) = topic
             AND move ->> 'family' IS NOT NULL
     )"""
@@ -219,12 +237,12 @@ def read_outdated_near(
 def settle_outdated(connection: Connection, state: RulesState, today: date, limit: int) -> Progress:
     """Keep or withdraw up to `limit` outdated events, and end the upgrade after the last."""
     outdated = _read_outdated(connection, state, date.min, date.max, limit=limit)
-    loader = StoredHistory(connection, state.domain, today)
+    stored_history = StoredHistory(connection, state.domain, today)
     ads = set(chain.from_iterable(_ads_of(event.stored) for event in outdated))
     versions_by_ad = defaultdict(list)
-    for version in loader.read_ads(ads, _MAX_VERSIONS_PER_AD).values():
+    for version in stored_history.read_ads(ads, _MAX_VERSIONS_PER_AD).values():
         versions_by_ad[version.ad].append(version)
-    history, log = loader.load_around(list(chain.from_iterable(versions_by_ad.values())))
+    history, log = stored_history.load_around(list(chain.from_iterable(versions_by_ad.values())))
 
     revalidator = Revalidator(history, log)
     valid_events = []
@@ -241,7 +259,8 @@ def settle_outdated(connection: Connection, state: RulesState, today: date, limi
     update_events(connection, valid_events, history.phrases)
     withdraw_events = t"""
         UPDATE events SET is_withdrawn = true, is_superseded = true,
-            move = move -- Setting this column makes the domain's cached pages stale.
+            -- This changes nothing, but any write to `move` makes the domain's cached pages stale.
+            move = move
         WHERE id = ANY(CAST({invalid_ids} AS bigint[]))
     """
     run_sql(connection, withdraw_events)

@@ -18,8 +18,9 @@ from typing import NamedTuple
 from sqlalchemy import Connection, Engine
 
 from ppcfetch.ad_copy.postgres.detection import write_copy_changes
+from ppcfetch.ad_copy.postgres.pending import PendingState
 from ppcfetch.ad_copy.postgres.phrase_store import NewWords, ReportingMode, record_words
-from ppcfetch.ad_copy.postgres.rules_upgrade import read_rules
+from ppcfetch.ad_copy.postgres.rules_upgrade import read_or_begin_upgrade
 from ppcfetch.catalogue.figures import new_ad_cutoff
 from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL
 from ppcfetch.days import (
@@ -50,6 +51,7 @@ _DETECTION_TASK = "endings"
 
 class _LockedDomain(NamedTuple):
     checked_at: datetime
+    """The time of the check that the dates of the domain's ads reflect."""
     now: datetime
     first_check_id: int
     last_check_id: int
@@ -65,16 +67,18 @@ class _QueuedAd(NamedTuple):
     """Whether the text cannot be news, for example because a picture was only read again."""
     first_shown: datetime | None
     last_shown: datetime | None
-    first_listed_by: int
+    listing_check_id: int
     """The ID of the check that first listed the ad, even if that check is not complete."""
     seen_at: datetime
     """When a check last listed the ad, or when the ad was queued, whichever is earlier."""
     check_id: int | None
     """The first complete check since the ad was listed."""
     checked_at: datetime | None
-    previous_checked_at: datetime | None
+    """When that check ended."""
+    previous_check_at: datetime | None
     """When the last complete check before the ad was listed ended."""
-    previous_has_gap: bool | None
+    has_previous_check_missed_ads: bool | None
+    """Only possible if the previous check was the domain's first."""
 
 
 def process_wording_queue(engine: Engine, length: timedelta) -> int:
@@ -121,8 +125,9 @@ def take_next_batch(
     """Take a batch that is due by `until`; return its domain and queue row IDs, or None."""
     until = until or _read_clock(connection)
     is_due = is_due_sql(until)
-    # Only the two ends of the queue can hold the next due row. The last row is due if its retry
-    # time is so far ahead that the clock must have been set back.
+    # `retry_at` orders the queue: new rows have none and come first, and the others follow by time.
+    # So if any row is due, the first row is. The exception is a clock that was set back: a row
+    # whose time is implausibly far ahead is due too, and that would be the last row.
     first_row = t"""
         SELECT domain, retry_at FROM wording_queue ORDER BY retry_at NULLS FIRST, id LIMIT 1
     """
@@ -150,16 +155,20 @@ def take_next_batch(
 
     domain = rows[0].domain
     if len(rows) == BATCH:
-        # Rows without `retry_at` come first, so setting it lets other domains overtake a large one.
-        defer_domain = t"""
-            UPDATE wording_queue SET retry_at = queued_at WHERE id = ANY(ARRAY(
-                SELECT id FROM wording_queue
-                WHERE domain = {domain} AND retry_at IS NULL AND NOT is_inherited
-                FOR UPDATE SKIP LOCKED
-            ))
-        """
-        run_sql(connection, defer_domain)
+        _let_other_domains_overtake(connection, domain)
     return domain, [row.id for row in rows]
+
+
+def _let_other_domains_overtake(connection: Connection, domain: str) -> None:
+    """Give a large domain's rows a past `retry_at`. They stay due, but new rows now come first."""
+    statement = t"""
+        UPDATE wording_queue SET retry_at = queued_at WHERE id = ANY(ARRAY(
+            SELECT id FROM wording_queue
+            WHERE domain = {domain} AND retry_at IS NULL AND NOT is_inherited
+            FOR UPDATE SKIP LOCKED
+        ))
+    """
+    run_sql(connection, statement)
 
 
 def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) -> int:
@@ -169,13 +178,13 @@ def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) 
     """
     locked = _lock_domain(connection, domain)
     if locked is None:
-        _retry_inherited_now(connection, ids)
+        _keep_inherited_due(connection, ids)
         return 0
 
     ads = _read_queued_ads(connection, ids, locked.first_check_id)
     waiting_ids = set()
     for ad in ads:
-        if ad.check_id is None and ad.first_listed_by > locked.first_check_id:
+        if ad.check_id is None and ad.listing_check_id > locked.first_check_id:
             waiting_ids.add(ad.id)
     ready_ids = [row_id for row_id in ids if row_id not in waiting_ids]
     if not ready_ids:
@@ -183,12 +192,8 @@ def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) 
 
     today = archive_day(locked.checked_at)
     _queue_detection(connection, domain, today)
-    # New text must wait for an upgrade of the rules. One step may suffice to finish that.
-    if read_rules(connection, domain).is_upgrading:
-        _run_detection_step(connection, domain)
-        _queue_detection(connection, domain, today)
-    if read_rules(connection, domain).is_upgrading:
-        _retry_inherited_now(connection, ids)
+    if not _try_to_finish_upgrade(connection, domain, today):
+        _keep_inherited_due(connection, ids)
         return 0
 
     new_words = [_classify_ad(ad, locked) for ad in ads if ad.id not in waiting_ids]
@@ -198,6 +203,17 @@ def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) 
     if any(ad.is_inherited for ad in ads):
         _treat_unreported_as_news(connection, domain, locked.checked_at)
     return len(ready_ids)
+
+
+def _try_to_finish_upgrade(connection: Connection, domain: str, today: date) -> bool:
+    """Return whether the domain's old text follows the present rules, as new text requires.
+
+    If the rules have changed, take one step of the upgrade, which suffices for a small domain.
+    """
+    if read_or_begin_upgrade(connection, domain).is_upgrading:
+        _run_detection_step(connection, domain)
+        _queue_detection(connection, domain, today)  # The step may have dequeued the domain.
+    return not read_or_begin_upgrade(connection, domain).is_upgrading
 
 
 def _lock_domain(connection: Connection, domain: str) -> _LockedDomain | None:
@@ -217,7 +233,7 @@ def _lock_domain(connection: Connection, domain: str) -> _LockedDomain | None:
     return _LockedDomain(**row._asdict())
 
 
-def _retry_inherited_now(connection: Connection, ids: Sequence[int]) -> None:
+def _keep_inherited_due(connection: Connection, ids: Sequence[int]) -> None:
     """Clear the retry time of inherited ads, so that notifications keep waiting for them."""
     statement = t"""
         UPDATE wording_queue SET retry_at = NULL
@@ -227,10 +243,10 @@ def _retry_inherited_now(connection: Connection, ids: Sequence[int]) -> None:
 
 
 def _treat_unreported_as_news(connection: Connection, domain: str, checked_at: datetime) -> None:
-    """Make ordinary news of the latest check's inherited versions that are still pending.
+    """Turn the latest check's `inherited` versions into `news`, if they still wait for other ads.
 
-    They still have to wait, so they cannot have been reported yet. The versions of earlier checks
-    may have been reported, before an unread ad was listed.
+    The old release waited for those ads too, so it cannot have reported these versions. It may have
+    reported those of earlier checks, before the unread ads were listed.
     """
     statement = t"""
         UPDATE ad_versions SET pending = 'news'
@@ -248,13 +264,14 @@ def _read_queued_ads(
     # stopped. So it normally counts as neither the ad's own check nor the previous one.
     query = t"""
         SELECT queued.id, queued.advertiser_id, queued.creative_id, is_inherited, is_past,
-            first_shown, last_shown, first_fetch_id AS first_listed_by,
+            first_shown, last_shown, first_fetch_id AS listing_check_id,
             least(
                 queued_at,
                 (SELECT coalesce(as_of, finished_at) FROM fetches WHERE id = last_fetch_id)
             ) AS seen_at,
             own.id AS check_id, own.finished_at AS checked_at,
-            previous.finished_at AS previous_checked_at, previous.has_recent_gap AS previous_has_gap
+            previous.finished_at AS previous_check_at,
+            previous.has_recent_gap AS has_previous_check_missed_ads
         FROM wording_queue queued
         CROSS JOIN LATERAL (
             SELECT * FROM ads
@@ -296,12 +313,7 @@ def _queue_detection(connection: Connection, domain: str, today: date) -> None:
 def _classify_ad(ad: _QueuedAd, domain: _LockedDomain) -> NewWords:
     """Decide whether a queued ad's text is news, both as its first text and as an edit."""
     check_id = ad.check_id or domain.first_check_id
-    if _is_new_ad(ad, domain.now):
-        pending = "inherited" if ad.is_inherited else "news"
-    elif _is_of_first_week(ad, domain):
-        pending = "first"
-    else:
-        pending = "past"
+    pending = _state_of_first_text(ad, domain)
 
     # Other text in an ad that stopped over a week ago is a correction, and no edit.
     has_stopped = ad.last_shown is not None and ad.last_shown < ad.seen_at - RECENT_PERIOD
@@ -318,6 +330,14 @@ def _classify_ad(ad: _QueuedAd, domain: _LockedDomain) -> NewWords:
     )
 
 
+def _state_of_first_text(ad: _QueuedAd, domain: _LockedDomain) -> PendingState:
+    if _is_new_ad(ad, domain.now):
+        return "inherited" if ad.is_inherited else "news"
+    if _is_of_first_week(ad, domain):
+        return "first"  # Only major offers are news.
+    return "past"  # The text is stored as history, and nobody is notified.
+
+
 def _is_of_first_week(ad: _QueuedAd, domain: _LockedDomain) -> bool:
     """Return whether a recent first check found an ad that had begun in the week before it."""
     if ad.is_past or ad.is_inherited or ad.check_id != domain.first_check_id:
@@ -332,14 +352,14 @@ def _is_new_ad(ad: _QueuedAd, now: datetime) -> bool:
     """Return whether an ad was new in a recent check, other than the domain's first check."""
     if ad.is_past or ad.first_shown is None:
         return False
-    if ad.checked_at is None or ad.previous_checked_at is None:
+    if ad.checked_at is None or ad.previous_check_at is None:
         return False
     if ad.checked_at <= now - ACTIVE_PERIOD and not ad.is_inherited:
         return False  # The text was read over 30 days after the check.
 
-    previous_at = min(ad.previous_checked_at, ad.checked_at)  # The clock may have been set back.
+    previous_at = min(ad.previous_check_at, ad.checked_at)  # The clock may have been set back.
     previous_day = archive_day(previous_at)
-    if ad.previous_has_gap:
+    if ad.has_previous_check_missed_ads:
         # An ad that began before that check was probably not listed late, but missed by it.
         return ad.first_shown >= start_of(previous_day)
 
