@@ -37,12 +37,12 @@ _SHARE_DIGITS = 6
 
 
 def update_ad_count(
-    history: PhraseHistory, event: CopyEvent, *, added: list[Sighting], shown: list[Sighting]
+    history: PhraseHistory, event: CopyEvent, *, added: list[Sighting], sightings: list[Sighting]
 ) -> None:
     """Raise an event's count of ads and its share, if the `added` sightings bring further ads.
 
-    `shown` has all sightings of the event's phrase. For an event that is not stored yet, `added`
-    must have them all too.
+    `sightings` are all those of the event's phrase. For a stored event, `added` are those that were
+    read since it was stored. For any other event, `added` must equal `sightings`.
     """
     latest_first = sorted(added, key=lambda sighting: sighting.version.first_day, reverse=True)
     added_ads = dict.fromkeys(sighting.version.ad for sighting in latest_first)
@@ -60,31 +60,31 @@ def update_ad_count(
             creative_ids.append(creative_id)
     event.ads = ad_count
     event.creative_ids = list(dict.fromkeys(creative_ids))
-    widen_share(history, event, shown, by=event.day + RECENT_PERIOD)
+    raise_share_by_ads(history, event, sightings, count_by=event.day + RECENT_PERIOD)
 
 
-def widen_share(
-    history: PhraseHistory, event: CopyEvent, shown: Sequence[Sighting], by: date
+def raise_share_by_ads(
+    history: PhraseHistory, event: CopyEvent, sightings: Sequence[Sighting], count_by: date
 ) -> None:
-    """Raise an event's share to that of the ads `shown`, counted no later than the day `by`."""
-    ad_count, counted_on = _count_shown(shown, by)
+    """Raise an event's share to that of these ads, counted no later than `count_by`."""
+    ad_count, counted_on = _count_shown(sightings, count_by)
     _raise_share(history, event, ad_count, counted_on)
 
 
-def widen_share_by_old_ads(history: PhraseHistory, *events: CopyEvent) -> None:
+def raise_share_by_old_ads(history: PhraseHistory, *events: CopyEvent) -> None:
     """Raise the share of each changed amount to that of the ads which showed the old amount."""
 
     @cache  # Thousands of changes may replace one phrase.
     def count_replaced(phrase_id: int, day: date, last_day: date) -> tuple[int, date] | None:
-        sightings = history.sightings.get(exact_offer_hash(history.phrases[phrase_id]), ())
+        old_sightings = history.sightings.get(exact_offer_hash(history.phrases[phrase_id]), ())
         replaced = [
             sighting
-            for sighting in sightings
+            for sighting in old_sightings
             if day - RECENT_PERIOD <= sighting.version.last_day <= last_day
         ]
         if not replaced:
             return None
-        return _count_shown(replaced, by=day - _DAY)
+        return _count_shown(replaced, count_by=day - _DAY)
 
     for event in events:
         change = event.change
@@ -97,47 +97,51 @@ def widen_share_by_old_ads(history: PhraseHistory, *events: CopyEvent) -> None:
 
 
 def find_grown_offer(
-    history: PhraseHistory, log: CopyEventLog, day: date, shown: Sequence[Sighting]
+    history: PhraseHistory, log: CopyEventLog, day: date, sightings: Sequence[Sighting]
 ) -> CopyEvent | None:
     """Return an `OFFER_SPREAD` event if an offer too small to report has since grown enough."""
-    offer = shown[0].phrase
+    offer = sightings[0].phrase
     launches = log.changes_to(offer.topic, offer.advertiser_id, since=day - ACTIVE_PERIOD)
     if not launches:
         return None
     if any(not launch.is_stored or launch.day >= day for launch in launches):
-        return None
+        return None  # That launch is itself new, so it counts these ads.
 
     # Ignore `is_single_day`: such a launch is itself reported once more ads show the offer.
     impact_so_far = sum(
         copy_change_impact(replace(launch.change, is_single_day=False)) for launch in launches
     )
     if impact_so_far >= MIN_IMPACT:
-        return None
+        return None  # The offer was big enough to be reported.
 
     ad_count = history.count_showing(offer, day)
     count_week_ago = history.count_showing(offer, day - RECENT_PERIOD)
-    if ad_count < MIN_SPREAD_ADS or ad_count < 2 * count_week_ago:
+    has_doubled = ad_count >= 2 * count_week_ago
+    if ad_count < MIN_SPREAD_ADS or not has_doubled:
         return None
 
     # The impact is now `size * ad_count / running ads`. The comparison avoids the division.
     size = size_for_impact(launches[0].change)
     if size * ad_count < MIN_IMPACT * _count_running(history, day):
         return None
-    return build_event(CopyChangeKind.OFFER_SPREAD, day, shown, size=size)
+    return build_event(CopyChangeKind.OFFER_SPREAD, day, sightings, size=size)
 
 
 def mark_single_day(history: PhraseHistory, event: CopyEvent) -> None:
     """Set or clear `is_single_day`: whether only one ad showed an event's text, for one day.
 
-    The flag makes the event minor, both in the news and in the table of offers over time. It can
-    only be set four days later, so a daily check may already have reported the event. An event that
-    the flag has held back is reported after all if its text returns within a week.
+    The flag makes the event minor, both in the news and in the table of offers over time. A proven
+    cut or rise never gets the flag.
+
+    Google reports late, so the flag can only be set four days after the event. By then, a daily
+    check may have reported the event. If the text returns within a week, the flag is cleared, and
+    an event that it has held back is reported after all.
     """
     change = event.change
     if event.ads != 1 or change.has_proven_direction or change.is_minor:
         is_single_day = False
     else:
-        day = event.away_since or event.day
+        day = event.away_since or event.day  # For an ending, the last day of the text.
         versions = [sighting.version for sighting in history.latest_sightings(change.topic)]
         run = _find_run(versions, day)
         if run is None:
@@ -162,12 +166,12 @@ def _find_run(versions: Sequence[AdVersion], day: date) -> OfferRun | None:
     return None
 
 
-def _count_shown(shown: Sequence[Sighting], by: date) -> tuple[int, date]:
-    """Return (ad count, day of the count). The day is `by`, or the ads' last day if earlier."""
-    day = min(by, last_seen(shown))
+def _count_shown(sightings: Sequence[Sighting], count_by: date) -> tuple[int, date]:
+    """Return (ad count, day of the count). The day is `count_by` at the latest."""
+    day = min(count_by, last_seen(sightings))
     # Count simultaneous ads only: successive ads with one phrase do not add impact.
     ads = set()
-    for version, _phrase in shown:
+    for version, _phrase in sightings:
         if version.first_day <= day <= version.last_day + _DAY:
             ads.add(version.ad)
     return len(ads), day

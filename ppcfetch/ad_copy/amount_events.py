@@ -4,7 +4,8 @@
 ads have stopped, `reevaluate` turns the same event into a price cut.
 
 The *evidence* is the ads with the old and the new amount, and a *claim* is what they prove; see
-`evidence_levels`. A *wording* is an offer's text without its amount: "Tents #".
+`evidence_levels`. An event is *doubted* while OCR may have misread one of its amounts. A *wording*
+is an offer's text without its amount: "Tents #".
 """
 
 from dataclasses import replace
@@ -35,16 +36,16 @@ def build_amount_event(
 
     direction, _size = change_of([claim.new], [claim.old])
     is_lower = direction is CopyChangeKind.LOWER_PRICE or claim.kind is CopyChangeKind.PRICE_CUT
-    old_last_day = last_seen(evidence.old)
+    old_last_seen = last_seen(evidence.old)
+    is_old_still_shown = claim.kind is CopyChangeKind.ALSO_ADVERTISED
     event.change = replace(
         event.change,
-        wording=_choose_wording(log, evidence, claim, claim.old),
+        wording=_choose_series_key(log, evidence, claim, claim.old),
         is_lower=is_lower,
-        follows_pause=old_last_day < evidence.day,
+        follows_pause=old_last_seen < evidence.day,
         old_first_day=first_seen(evidence.old),
+        old_last_day=None if is_old_still_shown else old_last_seen,
     )
-    if claim.kind is not CopyChangeKind.ALSO_ADVERTISED:
-        event.change = replace(event.change, old_last_day=old_last_day)
     if claim.kind is CopyChangeKind.PRICE_RISE and log.undoes_cut(event):
         event.change = replace(event.change, kind=CopyChangeKind.PRICE_RESTORED)
     return event
@@ -62,6 +63,7 @@ def reevaluate(
         return
     new, old = new_and_old_ads(history, event)
 
+    # If the same amount has returned in a later event, the present ads belong to that event.
     if lacks_direction and new and old and log.is_latest(event):
         evidence = gather_evidence(history, event.day, new, old)._replace(has_paused=has_paused)
         claim = strongest_claim(history, evidence)
@@ -70,20 +72,23 @@ def reevaluate(
         if claim.old and not has_old_resumed:
             event.restate(build_amount_event(history, log, evidence, claim))
 
-    if (
-        event.is_doubted
-        and history.is_amount_confirmed(new)
-        and (not old or history.is_amount_confirmed(old))
-    ):
+    if event.is_doubted and _are_both_confirmed(history, new, old):
         event.is_doubted = False
 
 
-def _choose_wording(
+def _are_both_confirmed(history: PhraseHistory, new: list[Sighting], old: list[Sighting]) -> bool:
+    if old and not history.is_amount_confirmed(old):
+        return False
+    return history.is_amount_confirmed(new)
+
+
+def _choose_series_key(
     log: CopyEventLog, evidence: AmountSightings, claim: AmountClaim, old: Sighting
 ) -> int:
-    """Return a change's `wording`, the key that links it to earlier changes in the same ads.
+    """Return the key that links successive changes in the same ads, such as $80 to $60 to $70.
 
-    Ads for different products may word an offer alike, and then need different keys: a rise of
+    The key is stored as the change's `wording`, and is normally a hash of the wording. But ads for
+    different products may word an offer alike, and then need different keys: a rise of
     "Oslo - Flights From £60" does not undo a cut to "Rome - Flights From £60".
     """
     # If an earlier change led to the old phrase, this change continues it.
@@ -102,9 +107,13 @@ def _choose_wording(
     if not change_days or claim.kind in UNDIRECTED_KINDS:
         return wording
 
-    # The wording has changed before. That was in the same ads if one of them began on such a day.
+    # This wording has changed before. If the old ad began on the day of such a change, it was part
+    # of that change, and so the series continues.
     for version, phrase in evidence.old:
         is_same_ad_or_text = version.ad == old.version.ad or phrase.id == old.phrase.id
         if is_same_ad_or_text and version.first_day in change_days:
             return wording
-    return old.phrase.id  # The ID serves as a new key.
+
+    # The earlier change was in other ads, so start a new series. IDs are positive and hashes are
+    # negative, so this key cannot equal any hash.
+    return old.phrase.id

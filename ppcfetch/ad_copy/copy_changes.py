@@ -58,7 +58,7 @@ REPLACING_KINDS = _DIRECTED_KINDS | {CopyChangeKind.OFFER_CHANGED}
 MIN_IMPACT = 0.005
 """News with less impact is minor. A 10% cut in one ad out of 20 just reaches this impact.
 
-Even a change of the greatest size falls short if it affects only one ad out of 220.
+Even the greatest size, 1, falls short if fewer than one ad in 200 is affected.
 """
 CAPPED_KINDS = UNDIRECTED_KINDS | {CopyChangeKind.PRICE_RESTORED}
 """Kinds that never rank above their default size, however much their amounts differ.
@@ -137,6 +137,7 @@ class CopyChange:
     @property
     def is_minor(self) -> bool:
         """Whether the copy change is only counted, not described, where space is short."""
+        # `Weight` is a rank, so a greater value is less important.
         return NEWS[self.kind].weight >= Weight.OTHER
 
     @property
@@ -155,7 +156,9 @@ class CopyChange:
     @property
     def is_small(self) -> bool:
         """Whether a price changed only slightly. Only legacy report links use this."""
-        return (self.kind in PRICE_CHANGE_KINDS or self.changes_price) and self.size <= SMALL_CHANGE
+        # Unlike `changes_price`, this includes a cut or a rise whose size is 0.
+        is_about_price = self.kind in PRICE_CHANGE_KINDS or self.changes_price
+        return is_about_price and self.size <= SMALL_CHANGE
 
 
 def size_for_impact(copy_change: CopyChange) -> float:

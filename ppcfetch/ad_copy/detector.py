@@ -63,7 +63,7 @@ class CopyChangeDetector:
     def judge(self, versions: Iterable[AdVersion], *, is_inferred: bool) -> list[CopyEvent]:
         """Add ad versions to the history, day by day, and return the events that they cause.
 
-        `is_inferred` means that no check saw these ads begin, so that only their dates show it.
+        With `is_inferred`, the ads are history: they began before any check could see that happen.
         """
         history = self._history
         oldest_first = sorted(versions, key=lambda version: version.first_day)
@@ -80,7 +80,7 @@ class CopyChangeDetector:
 
             for event in self._detect_day(day, day_versions):
                 if are_oldest_ads:
-                    self._weaken_claim_of_novelty(event, day)
+                    self._mark_as_perhaps_older(event, day)
                 # An edit is always observed, since only a check can notice it.
                 is_from_edit = event.change.topic in edited_topics
                 event.change = replace(event.change, is_inferred=is_inferred and not is_from_edit)
@@ -88,10 +88,10 @@ class CopyChangeDetector:
         return events
 
     def find_endings(
-        self, unshown: timedelta, topics: Collection[int] | None = None
+        self, min_absence: timedelta, topics: Collection[int] | None = None
     ) -> list[CopyEvent]:
-        """Record and return the endings of offers and headline parts absent for `unshown`."""
-        return self._endings.find(unshown, topics)
+        """Record and return the endings of offers and headline parts absent for `min_absence`."""
+        return self._endings.find(min_absence, topics)
 
     def kind_of_ending(self, topic: int, final: list[Sighting]) -> CopyChangeKind | None:
         """Classify a topic's ending from its `final` sightings; None if it is not reported."""
@@ -101,8 +101,8 @@ class CopyChangeDetector:
         """Update the events with the ads read since, and return the stored events that changed."""
         return self._reviser.revise(topics)
 
-    def _weaken_claim_of_novelty(self, event: CopyEvent, day: date) -> None:
-        """Allow for the archive's oldest ads, which were not the first to say their words."""
+    def _mark_as_perhaps_older(self, event: CopyEvent, day: date) -> None:
+        """Soften an event of the oldest known ads, whose words may be older than the archive."""
         if event.change.kind is CopyChangeKind.NEW_PHRASE:
             event.change = replace(event.change, kind=CopyChangeKind.RARE_PHRASE)
         elif event.change.kind is CopyChangeKind.NEW_OFFER:
@@ -112,66 +112,68 @@ class CopyChangeDetector:
     def _detect_day(self, day: date, versions: Sequence[AdVersion]) -> list[CopyEvent]:
         """Add the versions that began on one day. Return events for offers, then other phrases."""
         history = self._history
-        shown_by_topic: defaultdict[int, list[Sighting]] = defaultdict(list)
+        sightings_by_topic: defaultdict[int, list[Sighting]] = defaultdict(list)
         for version in versions:
             phrases = [*history.topics_in(version).values(), *history.offers_in(version)]
             for phrase in dict.fromkeys(phrases):
-                shown_by_topic[phrase.topic].append(Sighting(version, phrase))
+                sightings_by_topic[phrase.topic].append(Sighting(version, phrase))
 
         # Look up what was known before this day, while the history still lacks the day's versions.
-        earlier_by_offer: dict[int, list[Sighting]] = {}
+        related_by_topic: dict[int, list[Sighting]] = {}
         new_phrases = []
         if day >= self._first_day:
-            for topic, shown in shown_by_topic.items():
-                if shown[0].phrase.terms:
-                    earlier_by_offer[topic] = history.related_offers(shown)
+            for topic, sightings in sightings_by_topic.items():
+                if sightings[0].phrase.terms:
+                    related_by_topic[topic] = history.related_offers(sightings)
                 elif not history.latest_sightings(topic):
-                    new_phrases.append(shown)
+                    new_phrases.append(sightings)
         previous_versions = {version.ad: history.latest.get(version.ad) for version in versions}
 
         for version in versions:
             self._reviser.note_added_phrases(version)
             history.add(version)
 
-        offer_events = self._detect_offers(day, shown_by_topic, earlier_by_offer, previous_versions)
-        phrase_events = self._detect_phrases(day, new_phrases, shown_by_topic, offer_events)
-        for shown in shown_by_topic.values():
-            self._remember_words(shown)
+        offer_events = self._detect_offers(
+            day, sightings_by_topic, related_by_topic, previous_versions
+        )
+        phrase_events = self._detect_phrases(day, new_phrases, sightings_by_topic, offer_events)
+        for sightings in sightings_by_topic.values():
+            self._remember_words(sightings)
         return offer_events + phrase_events
 
     def _detect_offers(
         self,
         day: date,
-        shown_by_topic: Mapping[int, list[Sighting]],
-        earlier_by_offer: Mapping[int, list[Sighting]],
+        sightings_by_topic: Mapping[int, list[Sighting]],
+        related_by_topic: Mapping[int, list[Sighting]],
         previous_versions: Mapping[AdKey, AdVersion | None],
     ) -> list[CopyEvent]:
         """Return the events for one day's offers.
 
-        `earlier_by_offer` maps each offer's topic to the related sightings of earlier days.
+        `related_by_topic` maps each offer's topic to the related sightings of earlier days.
         `previous_versions` has the text of each ad before this day, or None for a new ad.
         """
         history = self._history
-        offers = [shown_by_topic[topic] for topic in earlier_by_offer]
+        offers = [sightings_by_topic[topic] for topic in related_by_topic]
         # "20% Off Boots From $50" comes first, so that "20% Off" is not a second launch.
         offers.sort(key=_completeness, reverse=True)
 
         events: list[CopyEvent] = []
         judged_topics: set[int] = set()
-        for shown in offers:
-            topic = shown[0].phrase.topic
-            earlier = list(earlier_by_offer[topic])
+        for sightings in offers:
+            topic = sightings[0].phrase.topic
+            earlier = list(related_by_topic[topic])
             # The offers of this day that have already been judged count as earlier too.
-            for sighting in history.related_offers(shown[:1]):
+            for sighting in history.related_offers(sightings[:1]):
                 if sighting.phrase.topic in judged_topics:
                     earlier.append(sighting)
 
             replaced_versions = set()
-            for sighting in shown:
+            for sighting in sightings:
                 if previous := previous_versions[sighting.version.ad]:
                     replaced_versions.add(previous)
 
-            detected = self.offers.detect(day, shown, earlier, replaced_versions)
+            detected = self.offers.detect(day, sightings, earlier, replaced_versions)
             events += without_misread_repeats(history, self._log, detected)
             judged_topics.add(topic)
 
@@ -183,10 +185,10 @@ class CopyChangeDetector:
         self,
         day: date,
         new_phrases: Iterable[list[Sighting]],
-        shown_by_topic: Mapping[int, list[Sighting]],
+        sightings_by_topic: Mapping[int, list[Sighting]],
         offer_events: Sequence[CopyEvent],
     ) -> list[CopyEvent]:
-        """Return an event for each new phrase that offers nothing.
+        """Return an event for each new phrase that has no amount and makes no offer.
 
         Users should hear of a new ad only once. So a phrase is minor if other events of the day
         cover all its ads, or already quote it as the headline of an offer.
@@ -194,33 +196,35 @@ class CopyChangeDetector:
         reported_ads: set[AdKey] = set()
         quoted_headlines = set()
         for offer_event in offer_events:
-            reported_ads |= ads_of(shown_by_topic[offer_event.change.topic])
+            reported_ads |= ads_of(sightings_by_topic[offer_event.change.topic])
             if not offer_event.change.is_minor:
                 offer = self._history.phrases[offer_event.change.phrase_id]
                 quoted_headlines.add((offer.advertiser_id, offer.headline))
 
         events = []
-        for shown in sorted(new_phrases, key=_prominence):
-            texts = {(phrase.advertiser_id, phrase.text) for _version, phrase in shown}
-            is_reported = texts <= quoted_headlines or ads_of(shown) <= reported_ads
-            event = self._classify_phrase(day, shown, is_reported=is_reported)
+        for sightings in sorted(new_phrases, key=_prominence):
+            texts = {(phrase.advertiser_id, phrase.text) for _version, phrase in sightings}
+            is_reported = texts <= quoted_headlines or ads_of(sightings) <= reported_ads
+            event = self._classify_phrase(day, sightings, is_reported=is_reported)
             events.append(event)
             if not event.change.is_minor:
-                reported_ads |= ads_of(shown)
+                reported_ads |= ads_of(sightings)
         return events
 
-    def _classify_phrase(self, day: date, shown: list[Sighting], *, is_reported: bool) -> CopyEvent:
+    def _classify_phrase(
+        self, day: date, sightings: list[Sighting], *, is_reported: bool
+    ) -> CopyEvent:
         """Return a new phrase's event: a changed number, a rewording, a message or a rarity."""
-        phrase = best_phrase(shown)
+        phrase = best_phrase(sightings)
         with_other_number = self._by_numberless_key.get(numberless_key(phrase))
         if with_other_number:
-            event = build_event(CopyChangeKind.PHRASE_CHANGED, day, shown)
+            event = build_event(CopyChangeKind.PHRASE_CHANGED, day, sightings)
             return event.replacing(with_other_number)
         if is_rewording(phrase, self._known_words):
-            return build_event(CopyChangeKind.VARIANT, day, shown)
-        if not is_reported and is_new_message(self._history, shown, self._known_words):
-            return build_event(CopyChangeKind.NEW_PHRASE, day, shown)
-        return build_event(CopyChangeKind.RARE_PHRASE, day, shown)
+            return build_event(CopyChangeKind.VARIANT, day, sightings)
+        if not is_reported and is_new_message(self._history, sightings, self._known_words):
+            return build_event(CopyChangeKind.NEW_PHRASE, day, sightings)
+        return build_event(CopyChangeKind.RARE_PHRASE, day, sightings)
 
     def _remember_words(self, sightings: Iterable[Sighting]) -> None:
         """Remember the words of these phrases, so that later ads with those words are not new."""
@@ -232,7 +236,7 @@ class CopyChangeDetector:
 
 
 def quote_offers(
-    phrases: dict[int, Phrase], versions: Iterable[AdVersion], book: Phrasebook | None = None
+    phrases: dict[int, Phrase], versions: Iterable[AdVersion], phrasebook: Phrasebook | None = None
 ) -> None:
     """Join each offer with its ad's headline, so that news can say "Tents - From $60".
 
@@ -248,23 +252,25 @@ def quote_offers(
     if not unquoted_ads:
         return
 
-    if book is None:
-        book = Phrasebook(phrases.values())
-    offers_by_ad = book.quote(list(unquoted_ads.values()))
+    if phrasebook is None:
+        phrasebook = Phrasebook(phrases.values())
+    offers_by_ad = phrasebook.quote(list(unquoted_ads.values()))
     for version, offers in zip(unquoted_ads, offers_by_ad, strict=True):
+        # The version is frozen, so its list is filled in place.
         version.quoted_offer_ids[:] = [offer.id for offer in offers]
         phrases.update({offer.id: offer for offer in offers})
-    phrases.update({phrase.id: phrase for phrase in book.added})
+    # These include the joined headlines, which are no offers themselves.
+    phrases.update({phrase.id: phrase for phrase in phrasebook.added})
 
 
-def _completeness(shown: Sequence[Sighting]) -> tuple[bool, bool, int, bool]:
+def _completeness(sightings: Sequence[Sighting]) -> tuple[bool, bool, int, bool]:
     """Return a sort key that is higher for offers that state more."""
-    offer = shown[0].phrase
+    offer = sightings[0].phrase
     terms = terms_of(offer)
     return offer.says_was, offer.is_offer, len(terms.amounts), bool(terms.detail)
 
 
-def _prominence(shown: Sequence[Sighting]) -> tuple[int, int]:
+def _prominence(sightings: Sequence[Sighting]) -> tuple[int, int]:
     """Return a sort key: phrases in the most ads first, then by position in the ad."""
-    version, phrase = shown[0]
-    return -len(shown), version.phrase_ids.index(phrase.id)
+    version, phrase = sightings[0]
+    return -len(sightings), version.phrase_ids.index(phrase.id)

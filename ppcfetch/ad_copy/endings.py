@@ -69,21 +69,26 @@ class EndingDetector:
                 continue
             event = build_event(kind, ends_on, final_sightings)
             event.away_since = last_shown
-            update_ad_count(history, event, added=final_sightings, shown=final_sightings)
+            update_ad_count(history, event, added=final_sightings, sightings=final_sightings)
             endings.append(self._log.add(event))
         return endings
 
     def classify(self, topic: int, final_sightings: list[Sighting]) -> CopyChangeKind | None:
         """Return the kind of a topic's ending, or None if the ending is not worth reporting."""
         last_shown = last_seen(final_sightings)
-        if self._was_replaced(topic, last_shown) or self._log.is_suspect(topic):
-            return None
+        if self._was_replaced(topic, last_shown):
+            return None  # The replacement is the news.
+        if self._log.is_suspect(topic):
+            return None  # The amount may have been an OCR error from the start.
         phrase = best_phrase(final_sightings)
-        if phrase.terms and (is_unnamed_perk(phrase) or self._does_part_live_on(phrase)):
+        if phrase.terms and is_unnamed_perk(phrase):
+            return None  # "And it's free!" does not say what has ended.
+        if phrase.terms and self._is_partly_still_shown(phrase):
             return None
 
         was_edited_out = any(not sighting.version.is_current for sighting in final_sightings)
         if not phrase.is_offer:
+            # Of other phrases, only a whole headline part is reported, and only if its ads stopped.
             is_truncated = ends_in_ellipsis(phrase.text)
             if phrase.place is Place.HEADLINE and not is_truncated and not was_edited_out:
                 return CopyChangeKind.PHRASE_ENDED
@@ -92,7 +97,7 @@ class EndingDetector:
         launch = self._log.began.get(topic)
         if launch:
             is_minor = launch.change.is_minor
-        elif self._ends_in_other_words_too(phrase, last_shown):
+        elif self._is_ending_reported_in_other_words(phrase, last_shown):
             return None
         else:
             is_minor = phrase.place is not Place.HEADLINE
@@ -121,7 +126,7 @@ class EndingDetector:
         launch = self._log.began.get(topic)
         return launch is None or replaced_on >= launch.day
 
-    def _does_part_live_on(self, offer: Phrase) -> bool:
+    def _is_partly_still_shown(self, offer: Phrase) -> bool:
         """Return whether part of an offer outlasts it, like the 20% of "20% Off, From $50"."""
         offer_sightings = self._history.latest_sightings(offer.topic)
         if not offer_sightings:
@@ -136,7 +141,7 @@ class EndingDetector:
                 return True
         return False
 
-    def _ends_in_other_words_too(self, offer: Phrase, last_shown: date) -> bool:
+    def _is_ending_reported_in_other_words(self, offer: Phrase, last_shown: date) -> bool:
         """Return whether another offer with the same amounts ends on the same day.
 
         The other offer counts only if its launch is on record. Its ending is then reported instead.

@@ -182,10 +182,10 @@ class CopyEventLog:
 
 
 def build_event(
-    kind: CopyChangeKind, day: date, shown: Sequence[Sighting], *, size: float = 0
+    kind: CopyChangeKind, day: date, sightings: Sequence[Sighting], *, size: float = 0
 ) -> CopyEvent:
-    """Build an event that quotes the best phrase in `shown`. Its ads are counted later."""
-    phrase = best_phrase(shown)
+    """Build an event that quotes the best phrase in `sightings`. Its ads are counted later."""
+    phrase = best_phrase(sightings)
     stored_size = round(min(size, _MAX_SIZE), _SIZE_DIGITS)
     change = CopyChange(kind, phrase.id, phrase.topic, size=stored_size)
     if phrase.terms:
@@ -193,7 +193,7 @@ def build_event(
         change = replace(change, wording=wording_hash(phrase), is_lower=is_cut)
         if _is_perk(phrase.terms):
             change = replace(change, is_perk=True, size=0)
-    quoted = next(sighting for sighting in shown if sighting.phrase is phrase)
+    quoted = next(sighting for sighting in sightings if sighting.phrase is phrase)
     return CopyEvent(change, day, phrase.advertiser_id, creative_ids=[quoted.version.creative_id])
 
 

@@ -43,58 +43,62 @@ _BASELINE_DAYS = 6
 
 
 def find_launch(
-    history: PhraseHistory, day: date, shown: list[Sighting], earlier: list[Sighting]
+    history: PhraseHistory, day: date, sightings: list[Sighting], earlier: list[Sighting]
 ) -> CopyEvent | None:
     """Return the launch or spread of an offer, or None if it is neither.
 
-    `shown` are the offer's sightings that begin on `day`; `earlier` are those of related offers.
+    The offer's `sightings` begin on `day`; `earlier` are those of related offers.
     """
-    offer = best_phrase(shown)
+    offer = best_phrase(sightings)
     if _has_stray_space(offer, day, earlier):
         return None
 
     # A known offer can only spread.
-    recent_keys = _recent_offer_keys(history, offer, day, earlier)
-    is_known = offer.topic in recent_keys or recent_keys.issuperset(benefit_hashes(offer))
+    recently_offered = _recently_offered(history, offer, day, earlier)
+    is_known = offer.topic in recently_offered or recently_offered.issuperset(benefit_hashes(offer))
     if is_known or _accompanies_new_discount(history, offer, day):
         if offer.is_offer and _has_spread(history, offer, day):
-            return build_event(CopyChangeKind.OFFER_SPREAD, day, shown)
+            return build_event(CopyChangeKind.OFFER_SPREAD, day, sightings)
         return None
 
     # These offers are new, but say so little that they get a minor kind of event.
-    if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
-        return build_event(CopyChangeKind.VARIANT, day, shown)
+    if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, sightings, day)):
+        return build_event(CopyChangeKind.VARIANT, day, sightings)
 
     # Prefer to quote "Was $80, Now $60", which proves a cut without an older ad.
-    quotable = [sighting for sighting in shown if sighting.phrase.says_was]
+    quotable = [sighting for sighting in sightings if sighting.phrase.says_was]
     if not quotable:
-        quotable = [sighting for sighting in shown if sighting.phrase is offer]
+        quotable = [sighting for sighting in sightings if sighting.phrase is offer]
     claim = strongest_claim(history, AmountSightings(day, quotable))
 
-    if _roles_of_new_amounts(offer, recent_keys) == {AmountRole.UNKNOWN}:
+    if _roles_of_new_amounts(offer, recently_offered) == {AmountRole.UNKNOWN}:
         # The new amounts are neither prices nor discounts. In job ads, they may be wages.
-        if are_job_ads(history, shown):
+        if are_job_ads(history, sightings):
             return build_event(CopyChangeKind.RARE_PHRASE, day, [claim.new])
         return build_event(CopyChangeKind.NEW_AMOUNT, day, [claim.new])
 
     launch = build_event(claim.kind, day, [claim.new], size=claim.size)
-    launch.is_doubted = claim.kind is CopyChangeKind.PRICE_CUT and not is_reliably_read(shown)
+    launch.is_doubted = claim.kind is CopyChangeKind.PRICE_CUT and not is_reliably_read(sightings)
     return launch
 
 
-def day_of_end(shown: Sequence[Sighting]) -> date:
+def day_of_end(sightings: Sequence[Sighting]) -> date:
     """Return the day from which an offer counts as ended, given its latest sightings."""
     periods = [
         OfferRun(version.first_day, version.last_day, version.longest_pause)
-        for version, _phrase in shown
+        for version, _phrase in sightings
     ]
     return join_runs(periods)[-1].ends_on
 
 
-def _recent_offer_keys(
+def _recently_offered(
     history: PhraseHistory, offer: Phrase, day: date, earlier: list[Sighting]
 ) -> set[int]:
-    """Return the topics and benefit hashes of what similar ads offered in the last 30 days."""
+    """Return the topics and benefit hashes of what similar ads offered in the last 30 days.
+
+    A *benefit* is one part of an offer, such as the 20% of "20% Off Boots From $50". Topics are
+    positive and hashes negative, so one set can hold both.
+    """
     # For "Tents: Was $80, Now $60", only ads about tents count. Boots at $60 must not hide the cut.
     product_words: frozenset[str] = frozenset()
     if offer.says_was:
@@ -136,11 +140,11 @@ def _amounts_in(text: str) -> set[tuple[object, ...]]:
     return {(amount.value, amount.currency) for amount in find_amounts(text)}
 
 
-def _roles_of_new_amounts(offer: Phrase, recent_keys: set[int]) -> set[AmountRole]:
+def _roles_of_new_amounts(offer: Phrase, recently_offered: set[int]) -> set[AmountRole]:
     """Return the roles, such as price or discount, of the amounts that were not shown before."""
     roles = set()
     for term, benefit_hash in zip(terms_of(offer).amounts, benefit_hashes(offer), strict=False):
-        if benefit_hash not in recent_keys:
+        if benefit_hash not in recently_offered:
             roles.add(term.role)
     return roles
 
@@ -151,26 +155,27 @@ def _accompanies_new_discount(history: PhraseHistory, offer: Phrase, day: date) 
         return False
     sale_hash = benefit_hashes(offer)[0]
     for version, _sale in history.latest_sightings(sale_hash, offer.advertiser_id):
-        for other in history.offers_in(version):
-            if not terms_of(other).of_role(AmountRole.DISCOUNT):
-                continue
-            if all(
-                sighting.version.first_day == day
-                for sighting in history.latest_sightings(other.topic)
-            ):
-                return True
+        if any(_is_new_discount(history, other, day) for other in history.offers_in(version)):
+            return True
     return False
+
+
+def _is_new_discount(history: PhraseHistory, offer: Phrase, day: date) -> bool:
+    if not terms_of(offer).of_role(AmountRole.DISCOUNT):
+        return False
+    sightings = history.latest_sightings(offer.topic)
+    return all(sighting.version.first_day == day for sighting in sightings)
 
 
 def is_unnamed_perk(offer: Phrase) -> bool:
     """Return whether a sentence is like "And it's free!", which does not say what is free."""
-    is_perk = terms_of(offer).detail == "other"
-    return is_perk and offer.place is Place.DESCRIPTION and not offer.words
+    is_unknown_perk = terms_of(offer).detail == "other"  # Known perks have a name, as delivery has.
+    return is_unknown_perk and offer.place is Place.DESCRIPTION and not offer.words
 
 
-def _is_routine_sale(history: PhraseHistory, shown: list[Sighting], day: date) -> bool:
+def _is_routine_sale(history: PhraseHistory, sightings: list[Sighting], day: date) -> bool:
     """Return whether a sale joins two other sales, or is only mentioned in a long text."""
-    sale = best_phrase(shown)
+    sale = best_phrase(sightings)
     other_sales = set()
     for version, other in history.latest_sightings(ANY_SALE, sale.advertiser_id):
         if other.is_sale and version.first_day < day <= version.last_day + RECENT_PERIOD:
@@ -182,13 +187,14 @@ def _is_routine_sale(history: PhraseHistory, shown: list[Sighting], day: date) -
         return False
     if len(sale_name(sale.text, sale.language).split()) >= _MIN_WORDS_OF_ASIDE:
         return True
-    return all(has_long_description(history.phrases_in(sighting.version)) for sighting in shown)
+    return all(has_long_description(history.phrases_in(sighting.version)) for sighting in sightings)
 
 
 def _has_spread(history: PhraseHistory, offer: Phrase, day: date) -> bool:
     """Return whether an offer has doubled its fraction of its advertiser's ads in a week."""
     week_ago = day - RECENT_PERIOD
-    # An ad's previews rotate, so one day's count may be low by chance. Take the highest of several.
+    # An ad's previews rotate, so one day's count may be low by chance. Take the highest of several
+    # days: 7, 10, 13 and so on days ago.
     baseline_days = [week_ago - step * ARCHIVE_LAG for step in range(_BASELINE_DAYS)]
     old_count = max(history.count_showing(offer, earlier_day) for earlier_day in baseline_days)
     new_count = history.count_showing(offer, day)

@@ -3,6 +3,8 @@
 An amount read from a single picture is *unconfirmed* until another shows it. One picture with
 "Tents From $30" beside ads with "Tents From $80" yields only `PERHAPS_CHANGED`; a second picture
 with $30 has the amount evaluated again.
+
+A *sighting* is an offer in one ad. The *topic* of an offer is the ID of its amount.
 """
 
 from collections.abc import Sequence
@@ -17,65 +19,81 @@ from ppcfetch.ad_copy.phrase import terms_of
 from ppcfetch.days import ARCHIVE_LAG
 from ppcfetch.news_kinds import CopyChangeKind
 
+_MAX_OUTVOTED_PICTURES = 2
+_MIN_OUTVOTING_PICTURES = 4
+"""Two pictures normally confirm an amount. Against this many, both may have the same OCR error."""
+
 
 def is_misread(
     history: PhraseHistory,
-    read: Sequence[Sighting],
+    suspect: Sequence[Sighting],
     other: Sequence[Sighting],
     tolerance: float = 0,
 ) -> bool:
-    """Return whether the amount in `read` may be an OCR error for the amount in `other`."""
-    if read[0].version.picture is None:
-        return False
+    """Return whether the amount in the `suspect` ads may be an OCR error for that in `other`."""
+    if suspect[0].version.picture is None:
+        return False  # The text is exact.
     is_other_running = any(history.is_running(sighting.version) for sighting in other)
-    is_edit = all(sighting.version.is_edit for sighting in read)
-    pictures = {sighting.version.picture for sighting in read}
-    other_pictures = {sighting.version.picture for sighting in other}
-    # Two pictures normally confirm an amount. But against four or more pictures with the other
-    # amount (`MIN_GROUP_SIZE` is 3), two may well have the same OCR error.
-    is_rare = (
-        (is_other_running or is_edit)
-        and None not in pictures
-        and len(pictures) < MIN_GROUP_SIZE < len(other_pictures)
+    is_edit = all(sighting.version.is_edit for sighting in suspect)
+    is_outvoted = (is_other_running or is_edit) and _has_far_fewer_pictures(suspect, other)
+    if not is_outvoted and history.is_amount_confirmed(suspect):
+        return False
+
+    # Normally only look-alike digits, such as 3 and 8, explain an error. But if an ad seems to have
+    # dropped an amount that other ads still show, any digit may be wrong.
+    has_dropped_running_amount = (
+        is_edit and is_other_running and first_seen(other) < first_seen(suspect)
     )
-    return (is_rare or not history.is_amount_confirmed(read)) and may_be_misread(
-        terms_of(read[0].phrase),
+    return may_be_misread(
+        terms_of(suspect[0].phrase),
         terms_of(other[0].phrase),
         tolerance=tolerance,
-        any_digit=is_other_running and is_edit and first_seen(other) < first_seen(read),
+        any_digit=has_dropped_running_amount,
     )
+
+
+def _has_far_fewer_pictures(suspect: Sequence[Sighting], other: Sequence[Sighting]) -> bool:
+    pictures = {sighting.version.picture for sighting in suspect}
+    if None in pictures or len(pictures) > _MAX_OUTVOTED_PICTURES:
+        return False
+    other_pictures = {sighting.version.picture for sighting in other}
+    return len(other_pictures) >= _MIN_OUTVOTING_PICTURES
 
 
 def without_misread_repeats(
-    history: PhraseHistory, log: CopyEventLog, changes: Sequence[CopyEvent]
+    history: PhraseHistory, log: CopyEventLog, events: Sequence[CopyEvent]
 ) -> list[CopyEvent]:
-    """Drop a change from $239, read in one picture, beside a confirmed change from $289.
+    """Drop the events that only repeat another event, with a misread old amount.
 
-    All `changes` lead to one amount. The picture's ad must have shown $289 too, since another ad
-    may be for another product.
+    Suppose that many ads go from $289 to $199, and OCR has once read $239 in one of them. The
+    change from $239 to $199 is then dropped. All `events` must lead to the same new amount.
     """
+    return [event for event in events if not _is_misread_repeat(history, log, event, events)]
 
-    def is_repeat(candidate: CopyEvent) -> bool:
-        advertiser = candidate.advertiser_id
-        old_ads = history.latest_sightings(candidate.change.old_topic or 0, advertiser)
-        if not old_ads or is_reliably_read(old_ads):
-            return False
-        recent = log.changes_to(candidate.change.topic, advertiser, candidate.day - ARCHIVE_LAG)
-        topics = {
-            event.change.old_topic
-            for event in (*changes, *recent)
-            if not (event.is_doubted or event.change.is_minor)
-        }
-        shown = (
-            seen
-            for topic in topics
-            if topic
-            for seen in history.latest_sightings(topic, advertiser)
-        )
-        same_ad = (seen for seen in shown if seen.version.ad == old_ads[0].version.ad)
-        return any(is_misread(history, old_ads, [sighting]) for sighting in same_ad)
 
-    return [change for change in changes if not is_repeat(change)]
+def _is_misread_repeat(
+    history: PhraseHistory, log: CopyEventLog, event: CopyEvent, same_day: Sequence[CopyEvent]
+) -> bool:
+    if not event.change.old_topic:
+        return False
+    advertiser_id = event.advertiser_id
+    suspect = history.latest_sightings(event.change.old_topic, advertiser_id)
+    if not suspect or is_reliably_read(suspect):
+        return False
+
+    recent = log.changes_to(event.change.topic, advertiser_id, since=event.day - ARCHIVE_LAG)
+    confirmed_old_topics = set()
+    for other in (*same_day, *recent):
+        if other.change.old_topic and not other.is_doubted and not other.change.is_minor:
+            confirmed_old_topics.add(other.change.old_topic)
+
+    # The suspect ad must have shown $289 too, since another ad may be for another product.
+    suspect_ad = suspect[0].version.ad
+    for topic in confirmed_old_topics:
+        for sighting in history.latest_sightings(topic, advertiser_id):
+            if sighting.version.ad == suspect_ad and is_misread(history, suspect, [sighting]):
+                return True
+    return False
 
 
 def flag_misreadings(history: PhraseHistory, events: list[CopyEvent]) -> None:
@@ -109,16 +127,18 @@ def flag_misreadings(history: PhraseHistory, events: list[CopyEvent]) -> None:
             event.change = replace(event.change, kind=CopyChangeKind.PERHAPS_CHANGED)
 
 
-def credibility(history: PhraseHistory, read: Sequence[Sighting]) -> tuple[bool, int, bool, int]:
+def credibility(
+    history: PhraseHistory, sightings: Sequence[Sighting]
+) -> tuple[bool, int, bool, int]:
     """Return a sort key: the higher it is, the likelier OCR has read an amount correctly."""
-    offer = read[0].phrase
+    offer = sightings[0].phrase
     # Real prices and discounts mostly end in 0, 5 or 9.
     has_usual_ending = all(
         f"{term.amount.value:f}"[-1] in "059" for term in terms_of(offer).amounts
     )
     return (
-        history.is_amount_confirmed(read),
+        history.is_amount_confirmed(sightings),
         len(history.latest_sightings(offer.topic)),
         has_usual_ending,
-        -offer.topic,
+        -offer.topic,  # IDs grow with time, so the amount that we knew first wins a tie.
     )

@@ -5,13 +5,15 @@ error for "Tents $80", or no news at all because other ads have said it for week
 picks the older ads to compare it with, and makes sure that each change is reported only once.
 
 - A *sighting* is an offer in one ad, with the days on which it was shown.
-- "Tents $60" has the same *topic* as "Boots $60", and the same *wording* as "Tents $80".
+- An offer's *topic* identifies its amount, so "Tents $60" and "Boots $60" share one. Its *wording*
+  is its text without the amount, which "Tents $60" shares with "Tents $80".
 - A *claim* is what the old and the new ads prove; see `evidence_levels`.
 """
 
 from collections.abc import Collection
 from datetime import date, timedelta
 from itertools import chain
+from typing import NamedTuple
 
 from ppcfetch.ad_copy.affected_ads import find_grown_offer
 from ppcfetch.ad_copy.amount_events import build_amount_event
@@ -46,8 +48,18 @@ _MIN_PRICES_OF_RANGE = 3
 _MAX_PARALLEL_PRICES = 5
 """Beside more simultaneous prices than this, a further price is only minor news."""
 
-type _Amount = list[Sighting]
+type _AmountAds = list[Sighting]
 """The sightings of one amount in one wording, such as all recent ads with "Tents $80"."""
+
+
+class _Likelihood(NamedTuple):
+    """The signs that a new amount follows an older amount. As a sort key, the first counts most."""
+
+    is_credible: bool
+    has_recent_equal_ad: bool
+    last_day: date
+    is_in_same_ad: bool
+    latest_start: date
 
 
 class OfferChangeDetector:
@@ -58,19 +70,25 @@ class OfferChangeDetector:
         self._log = log
 
     def detect(
-        self, day: date, shown: list[Sighting], earlier: list[Sighting], replaced: set[AdVersion]
+        self,
+        day: date,
+        sightings: list[Sighting],
+        related_offers: list[Sighting],
+        replaced_versions: set[AdVersion],
     ) -> list[CopyEvent]:
-        """Return the events for one offer, whose sightings `shown` begin on `day`.
+        """Return the events for one offer, whose `sightings` begin on `day`.
 
-        `earlier` has the related sightings so far. `replaced` has the text that the same ads showed
-        before they were edited.
+        `related_offers` are the older offers that it might replace or repeat. `replaced_versions`
+        has the text that the same ads showed before they were edited.
         """
-        if changes := self._find_changes(day, shown, earlier, replaced):
-            return changes
-        if spread := find_grown_offer(self._history, self._log, day, shown):
+        if events := self._find_changes(day, sightings, related_offers, replaced_versions):
+            return events
+        if spread := find_grown_offer(self._history, self._log, day, sightings):
             return [spread]
-        not_ended = [sighting for sighting in earlier if not self._log.has_ended(sighting, day)]
-        launch = find_launch(self._history, day, shown, not_ended)
+        not_ended = [
+            sighting for sighting in related_offers if not self._log.has_ended(sighting, day)
+        ]
+        launch = find_launch(self._history, day, sightings, not_ended)
         if launch is None or self._is_launch_reported(launch, day):
             return []
         return [launch]
@@ -110,91 +128,109 @@ class OfferChangeDetector:
         )
 
     def _find_changes(
-        self, day: date, shown: list[Sighting], earlier: list[Sighting], replaced: set[AdVersion]
+        self,
+        day: date,
+        sightings: list[Sighting],
+        related_offers: list[Sighting],
+        replaced_versions: set[AdVersion],
     ) -> list[CopyEvent]:
         """Return a change of amount for each wording of the offer that has changed."""
-        changes = []
+        events = []
         reported_versions: set[AdVersion] = set()
         # Ads that begin together in nearly the same words must not make each other look old.
-        pending_versions = {sighting.version for sighting in shown}
-        for new, similar in split_by_wording(self._history, shown, earlier, replaced):
+        pending_versions = {sighting.version for sighting in sightings}
+        for new, similar_older in split_by_wording(
+            self._history, sightings, related_offers, replaced_versions
+        ):
             versions = {sighting.version for sighting in new}
             if versions <= reported_versions:
                 continue
-            change = self._find_change(day, new[:MAX_SIGHTINGS], similar, pending_versions)
-            if change:
-                changes.append(change)
+            event = self._find_change(day, new[:MAX_SIGHTINGS], similar_older, pending_versions)
+            if event:
+                events.append(event)
                 reported_versions |= versions
                 pending_versions -= versions
-        return changes
+        return events
 
     def _find_change(
-        self, day: date, new: _Amount, similar: list[Sighting], pending_versions: set[AdVersion]
+        self,
+        day: date,
+        new: _AmountAds,
+        similar_older: list[Sighting],
+        pending_versions: set[AdVersion],
     ) -> CopyEvent | None:
         """Return the change that an offer makes in one wording, if there is an older amount.
 
-        If the `new` ads say "Tents $60", then `precedents` are the other recent ads that say so,
-        and `other_amounts` has a list of ads for "Tents $80", a list for "Tents $90", and so on.
+        If the `new` ads say "Tents $60", then `prior_ads` are the other recent ads that say so.
+        `other_amounts` has a list of ads for "Tents $80", a list for "Tents $90", and so on.
         """
         offer = new[0].phrase
-        by_topic = group_by_amount(self._history, new, similar, since=day - ACTIVE_PERIOD)
-        precedents = []
+        by_topic = group_by_amount(self._history, new, similar_older, since=day - ACTIVE_PERIOD)
+        prior_ads = []
         for sighting in by_topic.pop(offer.topic, []):
             if sighting not in new and sighting.version not in pending_versions:
-                precedents.append(sighting)
+                prior_ads.append(sighting)
         other_amounts = list(by_topic.values())
-        if not precedents:
-            return self._compare_amounts(day, new, other_amounts, precedents=[])
+        if not prior_ads:
+            return self._compare_amounts(day, new, other_amounts, prior_ads=[])
 
         last_event = self._log.last_in_wording(offer)
         if last_event and last_event.change.kind is CopyChangeKind.PERHAPS_CHANGED:
             # The amount was taken for an OCR error. If a second picture shows it, treat it as new.
-            all_sightings = new + precedents
+            all_sightings = new + prior_ads
             if not is_reliably_read(all_sightings):
-                return None
+                return None  # It is still in one picture only.
             change_day = max(last_event.day, day - RECENT_PERIOD)
-            return self._compare_amounts(change_day, all_sightings, other_amounts, precedents=[])
+            return self._compare_amounts(change_day, all_sightings, other_amounts, prior_ads=[])
 
-        if change := self._change_to_known_amount(day, new, precedents, other_amounts):
-            return change
-        if any(_was_shown_just_before(sighting.version, day) for sighting in precedents):
-            return None
-        return self._compare_amounts(day, new, other_amounts, precedents)
+        if event := self._change_to_known_amount(day, new, prior_ads, other_amounts):
+            return event
+        if any(_was_shown_just_before(sighting.version, day) for sighting in prior_ads):
+            return None  # The amount never went away, so the new ads only continue it.
+        return self._compare_amounts(day, new, other_amounts, prior_ads)
 
     def _compare_amounts(
-        self, day: date, new: _Amount, other_amounts: list[_Amount], precedents: _Amount
+        self,
+        day: date,
+        new: _AmountAds,
+        other_amounts: list[_AmountAds],
+        prior_ads: _AmountAds,
     ) -> CopyEvent | None:
         """Return the change from one of the other amounts, allowing for OCR errors on each side."""
         history = self._history
-        same_amount = new + precedents
+        new_and_prior = new + prior_ads
 
         # The new amount may be an OCR error for an older or more credible amount.
         for other in other_amounts:
             is_older = first_seen(other) < day
             is_likelier = is_older or credibility(history, other) > credibility(history, new)
-            if is_likelier and is_misread(history, same_amount, other):
+            if is_likelier and is_misread(history, new_and_prior, other):
                 if self._log.last_in_wording(new[0].phrase):
-                    return None
+                    return None  # This amount has an event already.
                 return self._perhaps_changed(day, new, other)
 
         # Conversely, another amount may be an OCR error for the new amount.
         misread_amounts = []
         older_amounts = []
         for other in other_amounts:
-            if is_misread(history, other, same_amount):
+            if is_misread(history, other, new_and_prior):
                 misread_amounts.append(other)
             elif first_seen(other) < day:
                 older_amounts.append(other)
 
-        change = self._best_change(day, new, older_amounts)
-        if misread_amounts and not precedents:
-            return self._correct_misreading(day, new, misread_amounts[0], change)
-        if change and self._is_news(change, precedents, older_amounts):
-            return change
+        event = self._best_change(day, new, older_amounts)
+        if misread_amounts and not prior_ads:
+            return self._correct_misreading(day, new, misread_amounts[0], event)
+        if event and self._is_news(event, prior_ads, older_amounts):
+            return event
         return None
 
     def _change_to_known_amount(
-        self, day: date, new: _Amount, precedents: _Amount, other_amounts: list[_Amount]
+        self,
+        day: date,
+        new: _AmountAds,
+        prior_ads: _AmountAds,
+        other_amounts: list[_AmountAds],
     ) -> CopyEvent | None:
         """Return the change of a whole ad to an amount which only other ads showed before.
 
@@ -202,8 +238,8 @@ class OfferChangeDetector:
         """
         history = self._history
         older_amounts = [amount for amount in other_amounts if first_seen(amount) < day]
-        known_ads = {sighting.version.ad for sighting in precedents}
-        known_texts = {history.other_phrases_hash(sighting) for sighting in precedents}
+        known_ads = {sighting.version.ad for sighting in prior_ads}
+        known_texts = {history.other_phrases_hash(sighting) for sighting in prior_ads}
         changed = []
         for sighting in new:
             if (
@@ -214,15 +250,16 @@ class OfferChangeDetector:
             if have_equal_ads(history, [sighting], chain.from_iterable(older_amounts)):
                 changed.append(sighting)
         if not changed:
-            return None
+            return None  # No new ad equals an older ad except for the amount.
 
-        change = self._best_change(day, changed, older_amounts)
-        if not change or change.is_doubted or self._log.same_change(change, ACTIVE_PERIOD):
+        event = self._best_change(day, changed, older_amounts)
+        # The amount itself is not new, so report only a sure change, and only once.
+        if not event or event.is_doubted or self._log.same_change(event, ACTIVE_PERIOD):
             return None
-        return change
+        return event
 
     def _best_change(
-        self, day: date, new: _Amount, older_amounts: list[_Amount]
+        self, day: date, new: _AmountAds, older_amounts: list[_AmountAds]
     ) -> CopyEvent | None:
         """Return the change from the older amount that the new amount most likely follows."""
         if not older_amounts:
@@ -230,54 +267,55 @@ class OfferChangeDetector:
         history = self._history
         new_ads = {sighting.version.ad for sighting in new}
 
-        def likelihood(old: _Amount) -> tuple[bool, bool, date, bool, date]:
-            """Return a sort key, with the strongest sign of a predecessor first."""
-            is_credible = not _is_misreading_of_any(history, old, older_amounts)
+        def likelihood(old: _AmountAds) -> _Likelihood:
             last_day = min(last_seen(old), day - _DAY)
             is_recent = last_day >= day - RECENT_PERIOD
-            has_recent_equal_ad = is_recent and have_equal_ads(history, new[:1], old)
-            is_same_ad = any(sighting.version.ad in new_ads for sighting in old)
-            latest_start = max(sighting.version.first_day for sighting in old)
-            return is_credible, has_recent_equal_ad, last_day, is_same_ad, latest_start
+            return _Likelihood(
+                is_credible=not _is_misreading_of_any(history, old, older_amounts),
+                has_recent_equal_ad=is_recent and have_equal_ads(history, new[:1], old),
+                last_day=last_day,
+                is_in_same_ad=any(sighting.version.ad in new_ads for sighting in old),
+                latest_start=max(sighting.version.first_day for sighting in old),
+            )
 
         predecessor = max(older_amounts, key=likelihood)
         evidence = gather_evidence(history, day, new, predecessor)
         claim = strongest_claim(history, evidence)
         if not claim.old:
-            return None
+            return None  # No old ad can be compared with a new ad.
         is_one_of_many = _count_still_shown(older_amounts, day) > _MAX_PARALLEL_PRICES
         if is_one_of_many and claim.kind is CopyChangeKind.ALSO_ADVERTISED:
             claim = claim._replace(kind=CopyChangeKind.VARIANT)
         return build_amount_event(history, self._log, evidence, claim)
 
     def _is_news(
-        self, change: CopyEvent, precedents: _Amount, older_amounts: list[_Amount]
+        self, event: CopyEvent, prior_ads: _AmountAds, older_amounts: list[_AmountAds]
     ) -> bool:
         """Return whether a change is more than two alternating amounts, or a repetition."""
-        new, old = new_and_old_ads(self._history, change)
+        new, old = new_and_old_ads(self._history, event)
         if not old:
             old = new
 
         # If the "new" amount was already shown during the old amount's time, the two may alternate.
-        if precedents and last_seen(precedents) > first_seen(old):
-            are_parallel = change.change.kind is CopyChangeKind.ALSO_ADVERTISED
-            if are_parallel or last_seen(old) < last_seen(precedents):
+        if prior_ads and last_seen(prior_ads) > first_seen(old):
+            are_parallel = event.change.kind is CopyChangeKind.ALSO_ADVERTISED
+            if are_parallel or last_seen(old) < last_seen(prior_ads):
                 return False
         # After a change, a new combination of phrases may equal an ad from before the change.
-        same_change = self._log.same_change(change, ACTIVE_PERIOD)
-        if same_change and last_seen(old) < change.day - _DAY:
+        same_change = self._log.same_change(event, ACTIVE_PERIOD)
+        if same_change and last_seen(old) < event.day - _DAY:
             return False
         # Among the prices of a product range, only an otherwise equal ad shows a change.
-        if _count_still_shown(older_amounts, change.day) >= _MIN_PRICES_OF_RANGE:
+        if _count_still_shown(older_amounts, event.day) >= _MIN_PRICES_OF_RANGE:
             return have_equal_ads(self._history, new, old)
         return True
 
     def _correct_misreading(
-        self, day: date, new: _Amount, misread: _Amount, change: CopyEvent | None
+        self, day: date, new: _AmountAds, misread: _AmountAds, event: CopyEvent | None
     ) -> CopyEvent | None:
         """Handle a `new`, correct $80 after another picture of that price was `misread` as $30.
 
-        `change` leads to $80 from a third amount, if there is one. If $30 was recently reported,
+        `event` leads to $80 from a third amount, if there is one. If $30 was recently reported,
         correct that event in place and return None. Otherwise return the event to add, if any.
         """
         wrong_event = self._log.last_in_wording(misread[0].phrase)
@@ -286,7 +324,7 @@ class OfferChangeDetector:
             and not wrong_event.change.is_minor
             and wrong_event.day >= day - RECENT_PERIOD
         ):
-            correction = change
+            correction = event
             if correction is None:
                 evidence = AmountSightings(day, new)
                 claim = strongest_claim(self._history, evidence)
@@ -295,18 +333,21 @@ class OfferChangeDetector:
             self._log.index(wrong_event)
             return None
 
-        if first_seen(misread) >= day or (change and wrong_event):
-            return change
+        if first_seen(misread) >= day or (event and wrong_event):
+            return event  # $30 is no older than $80, or has had its own event.
         if self._log.is_suspect(new[0].phrase.topic):
-            return None
+            return None  # The doubt about $80 is reported already.
+        # $30 came first, so the price may really have changed.
         return self._perhaps_changed(day, new, misread)
 
-    def _perhaps_changed(self, day: date, new: _Amount, old: _Amount) -> CopyEvent:
+    def _perhaps_changed(self, day: date, new: _AmountAds, old: _AmountAds) -> CopyEvent:
         claim = AmountClaim(CopyChangeKind.PERHAPS_CHANGED, new[0], old[-1])
         return build_amount_event(self._history, self._log, AmountSightings(day, new, old), claim)
 
 
-def _is_misreading_of_any(history: PhraseHistory, amount: _Amount, others: list[_Amount]) -> bool:
+def _is_misreading_of_any(
+    history: PhraseHistory, amount: _AmountAds, others: list[_AmountAds]
+) -> bool:
     """Return whether an amount may be an OCR error for a more credible amount among `others`."""
     for other in others:
         if not is_misread(history, amount, other):
@@ -316,7 +357,7 @@ def _is_misreading_of_any(history: PhraseHistory, amount: _Amount, others: list[
     return False
 
 
-def _count_still_shown(amounts: list[_Amount], day: date) -> int:
+def _count_still_shown(amounts: list[_AmountAds], day: date) -> int:
     return sum(last_seen(sightings) >= day for sightings in amounts)
 
 

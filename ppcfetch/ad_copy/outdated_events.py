@@ -24,11 +24,14 @@ class OutdatedEvent(NamedTuple):
     text: str  # "Tents From $60"
     old_text: str | None  # "Tents From $80"
 
-    def add_observations(self, change: CopyChange, history: PhraseHistory) -> CopyChange:
-        """Return a newly detected change, with what only the checks of that time could see."""
+    def keep_observations(self, change: CopyChange, history: PhraseHistory) -> CopyChange:
+        """Return a newly detected change, with the facts that only this stored event knows.
+
+        Detecting a change again uses the ads' present dates. Those show neither that a check saw
+        the change happen, nor that an ad had paused and has since resumed.
+        """
         stored = self.stored.change
-        # The new rules infer a change from the ads' dates, but a check may have seen it happen.
-        # It is then a real change, and not merely the earliest text on record.
+        # If a check saw the offer appear, it was really new, and not merely the oldest on record.
         if not stored.is_inferred:
             change = replace(change, is_earliest=False)
         # The $80 ads may have paused before $60 began, and resumed since. A confirmed cut or rise
@@ -50,7 +53,9 @@ class _AdText(NamedTuple):
 def match_outdated(
     history: PhraseHistory, detected: Iterable[CopyEvent], outdated: Iterable[OutdatedEvent]
 ) -> dict[int | None, CopyEvent]:
-    """Map outdated events' IDs to the detected events that match, and add observations to those.
+    """Map outdated events' IDs to the detected events that match. This modifies those events.
+
+    Each detected event keeps what its match has observed; see `keep_observations`.
 
     Two events match if they are about the same text in the same ad, and at most a week apart.
     """
@@ -68,7 +73,7 @@ def match_outdated(
         nearest = min(candidates, key=lambda other: abs(other.stored.day - event.day), default=None)
         if nearest and abs(nearest.stored.day - event.day) <= RECENT_PERIOD:
             matches[nearest.stored.event_id] = event
-            event.change = nearest.add_observations(event.change, history)
+            event.change = nearest.keep_observations(event.change, history)
     return matches
 
 

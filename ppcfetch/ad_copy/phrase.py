@@ -66,11 +66,11 @@ class Phrase:
     is_exact: bool
     """False if the text came from OCR."""
     terms: Terms | None = None
-    """What the phrase offers, such as a price of $80."""
+    """The amounts or promises in the phrase, such as a price of $80. See also `is_offer`."""
     is_variant: bool = False
     """Whether the phrase makes a known offer in other words."""
-    name: Phrase | None = None
-    """The context quoted before an offer: the whole headline, and perhaps one more phrase."""
+    context: Phrase | None = None
+    """What is quoted before an offer: the whole headline, or a phrase whose own context that is."""
     former_topics: tuple[int, ...] = ()
     """The topic and family IDs that the phrase had before new detection rules renumbered them.
 
@@ -85,11 +85,11 @@ class Phrase:
     @property
     def quote(self) -> str:
         """The text to display: the whole headline, then the phrase unless it is part of that."""
-        if self.name is None:
+        if self.context is None:
             return self.text
         if self.place is Place.HEADLINE and self.text in self.headline:
-            return self.name.quote
-        return f"{self.name.quote}{QUOTE_JOINER}{self.text}"
+            return self.context.quote
+        return f"{self.context.quote}{QUOTE_JOINER}{self.text}"
 
     @property
     def excerpt(self) -> str:
@@ -106,6 +106,7 @@ class Phrase:
         half = MAX_NAME_LENGTH // 2
         start_to_centre_amount = amount_end - half // 2
         start_to_fill_room = len(text) - half + len(QUOTE_ELLIPSIS)
+        # The earlier start wins, so the amount is in view and no room is wasted.
         tail_start = min(start_to_centre_amount, start_to_fill_room)
         head = _LAST_FRAGMENT_PATTERN.sub("", text[:half])
         tail = _FIRST_FRAGMENT_PATTERN.sub("", text[tail_start:])
@@ -114,7 +115,7 @@ class Phrase:
     @property
     def headline(self) -> str:
         """The whole headline of its ad, or else its own text."""
-        return self.name.headline if self.name else self.text
+        return self.context.headline if self.context else self.text
 
     @cached_property
     def own_words(self) -> str:
@@ -129,14 +130,15 @@ class Phrase:
 
     def _identifying_parts(self) -> list[str]:
         """Return the offer's text, with as much context as is needed to name the product."""
-        context = self.name
+        context = self.context
         if context is None:
             return [self.text]
 
         # The preceding phrase names the product: "Adults. £20."
-        if context.place is not Place.HEADLINE and self.needs_label:
-            is_in_list = self.place is Place.TITLE or not self.is_bare
-            if is_in_list:
+        if context.place is not Place.HEADLINE and self.needs_previous_phrase:
+            # Titles, and fragments such as "5% Deposit", may be about something other than the
+            # headline. Only a lone price in the description needs the headline as well.
+            if self.place is Place.TITLE or not self.is_bare:
                 return [context.text, self.text]
             return self.quote.split(QUOTE_JOINER)
 
@@ -186,7 +188,7 @@ class Phrase:
         return self.is_for_a_product and not self.words
 
     @property
-    def needs_label(self) -> bool:
+    def needs_previous_phrase(self) -> bool:
         """Whether this offer belongs to the phrase before it, as "£20" does in "Adults. £20."."""
         if self.place is Place.DESCRIPTION:
             is_only_an_amount = not self.own_shape
@@ -242,7 +244,7 @@ def offer_key(phrase: Phrase) -> str:
 
 def text_key(phrase: Phrase) -> str:
     """Return the search key for an exact match of advertiser, ad field, text and context."""
-    context = phrase.name.quote if phrase.name else ""
+    context = phrase.context.quote if phrase.context else ""
     return f"text {phrase.advertiser_id} {phrase.place} {phrase.text}\n{context}"
 
 
@@ -312,7 +314,7 @@ def search_keys(phrase: Phrase) -> set[str]:
     """Return all search keys under which a phrase is found."""
     keys = {text_key(phrase)}
     # Quotations and joined headlines are only looked up exactly.
-    if phrase.name or (phrase.place is Place.HEADLINE and QUOTE_JOINER in phrase.text):
+    if phrase.context or (phrase.place is Place.HEADLINE and QUOTE_JOINER in phrase.text):
         return keys
 
     # These keys recognise the same phrase when it is misread, renumbered or truncated.

@@ -6,6 +6,7 @@ becomes a `Phrase` with its own ID, but all three get the same *topic*: the ID o
 
 Offers share a topic if they have the same *terms* (what they promise), however they are worded:
 "Only $6/month" and "Back up for $6/month". The input is `Piece`s, the raw parts of an ad's text.
+A text is *exact* if it came from the ad's script, and not from OCR.
 """
 
 import re
@@ -126,8 +127,8 @@ class Phrasebook:
             return quotation
         if existing := self._find_exact(quotation):
             return existing
-        if quotation.name:
-            quotation = replace(quotation, name=self._find_or_add_quotation(quotation.name))
+        if quotation.context:
+            quotation = replace(quotation, context=self._find_or_add_quotation(quotation.context))
         # A quoted offer keeps the topic of the plain offer. A joined headline has no topic yet.
         return self._add(quotation, quotation.topic)
 
@@ -221,14 +222,16 @@ class Phrasebook:
 
     def _find_equivalent(self, new: Phrase) -> Phrase | None:
         """Find a known phrase that says the same as a new phrase, trying the surest rule first."""
-        # "FREE DELIVERY!" is "Free Delivery". But without OCR, other terms are no misreading.
+        # "FREE DELIVERY!" is "Free Delivery". If their terms differ, only an OCR error can
+        # explain that, so two exact texts are then different phrases.
         if respelled := self._find_normalised(new.text):
             is_from_ocr = not (respelled.is_exact and new.is_exact)
             if is_from_ocr or _have_same_terms(respelled, new):
                 return respelled
 
         # "Best CRM 2027" is "Best CRM 2026".
-        has_outline = new.terms or outline_of(new.text, None)
+        # An outline is a text without its amounts, years, ratings and counts. It must not be empty.
+        has_outline = new.terms or outline_of(new.text, terms=None)
         if has_outline and (renumbered := self._find_latest(outline_key(new))):
             return renumbered
 
@@ -241,13 +244,13 @@ class Phrasebook:
             candidates += self._lookup(search_key)
 
         letters = ocr_key(new.text)
-        outline = outline_of(new.text, None)
+        outline = outline_of(new.text, terms=None)
         for old in candidates:
             if (old.is_exact and new.is_exact) or _offer_different_things(old, new):
                 continue
             if within_one_edit(ocr_key(old.text), letters):
                 return old
-            if within_one_edit(outline_of(old.text, None), outline):
+            if within_one_edit(outline_of(old.text, terms=None), outline):
                 return old
         return None
 
@@ -288,20 +291,30 @@ class Phrasebook:
         ):
             known_left = self._find_normalised(left)
             known_right = self._find_normalised(right)
-            known_sides = [phrase for phrase in (known_left, known_right) if phrase]
-            if not known_sides:
-                continue
-
-            # At a likely boundary, one known side is enough.
-            starts_sentence = piece.place is Place.DESCRIPTION and not right[:1].islower()
-            is_multiword = any(old.place is piece.place and " " in old.text for old in known_sides)
-            should_split = separator in _LIKELY_SEPARATORS or (starts_sentence and is_multiword)
-            # Elsewhere both sides must be known, and the text must not be just like "Tents $80".
-            if not should_split and known_left and known_right:
-                should_split = not (separator == " " and known_right.is_bare)
-            if should_split:
+            if _is_boundary(piece.place, separator, right, known_sides=(known_left, known_right)):
                 return [replace(piece, text=left), replace(piece, text=right)]
         return []
+
+
+def _is_boundary(
+    place: Place, separator: str, right: str, *, known_sides: tuple[Phrase | None, Phrase | None]
+) -> bool:
+    """Return whether a separator divides two phrases, given the known phrases on its two sides."""
+    known_left, known_right = known_sides
+    known_phrases = [phrase for phrase in known_sides if phrase]
+    if not known_phrases:
+        return False
+
+    # At a likely boundary, one known side is enough.
+    starts_sentence = place is Place.DESCRIPTION and not right[:1].islower()
+    is_multiword = any(old.place is place and " " in old.text for old in known_phrases)
+    if separator in _LIKELY_SEPARATORS or (starts_sentence and is_multiword):
+        return True
+
+    # Elsewhere both sides must be known, and the text must not be just like "Tents $80".
+    if known_left is None or known_right is None:
+        return False
+    return not (separator == " " and known_right.is_bare)
 
 
 def _reading_order(advertiser_piece: _AdvertiserPiece) -> tuple[bool, int]:
@@ -325,7 +338,7 @@ def _quotation_keys(quotation: Phrase) -> list[str]:
     phrase: Phrase | None = quotation
     while phrase and phrase.id == NO_ID:
         keys.append(text_key(phrase))
-        phrase = phrase.name
+        phrase = phrase.context
     return keys
 
 

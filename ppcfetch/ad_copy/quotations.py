@@ -51,7 +51,7 @@ def _whole_headline(ad: Sequence[Phrase]) -> Phrase | None:
 def _find_label(ad: Sequence[Phrase], position: int) -> Phrase | None:
     """Return the phrase that says what the offer at `position` is for, if it needs one."""
     offer = ad[position]
-    if position > 0 and ad[position - 1].place is offer.place and offer.needs_label:
+    if position > 0 and ad[position - 1].place is offer.place and offer.needs_previous_phrase:
         return ad[position - 1]
     if not _says_too_little(offer, ad):
         return None
@@ -82,4 +82,4 @@ def _says_too_little(offer: Phrase, ad: Sequence[Phrase]) -> bool:
 def _with_context(context: Phrase | None, phrase: Phrase) -> Phrase:
     if context is None or context is phrase:
         return phrase
-    return replace(phrase, id=NO_ID, name=context, is_exact=phrase.is_exact and context.is_exact)
+    return replace(phrase, id=NO_ID, context=context, is_exact=phrase.is_exact and context.is_exact)

@@ -41,7 +41,7 @@ class Revalidator:
             rebuilt = self._check_resumed_amount(stored, sighting, old) if old else None
         if rebuilt is None:
             return None
-        change = outdated.add_observations(rebuilt.change, self._history)
+        change = outdated.keep_observations(rebuilt.change, self._history)
         change = replace(change, share=stored.change.share)  # The fraction of ads affected then.
         return self._log.add(replace(stored, change=change))
 

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from functools import cached_property
 
-from ppcfetch.ad_copy.affected_ads import mark_single_day, update_ad_count, widen_share_by_old_ads
+from ppcfetch.ad_copy.affected_ads import mark_single_day, raise_share_by_old_ads, update_ad_count
 from ppcfetch.ad_copy.amount_events import reevaluate
 from ppcfetch.ad_copy.copy_changes import ENDING_KINDS
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
@@ -70,7 +70,7 @@ class EventReviser:
             mark_single_day(history, event)
 
         if offer_events:
-            widen_share_by_old_ads(history, *offer_events)
+            raise_share_by_old_ads(history, *offer_events)
         self._added_by_topic.clear()
 
         changed_events = []
@@ -101,16 +101,16 @@ class EventReviser:
 
         # A cut to "Tents $60" is about tents only, whereas a launch of $60 is about all wordings.
         if change.replaces_offer:
-            variant = exact_offer_hash(phrase)
-            shown = _since_event(event, history.sightings[variant], variant)
+            exact_offer = exact_offer_hash(phrase)
+            sightings = _since_event(event, history.sightings[exact_offer], exact_offer)
         else:
-            variant = None
-            shown = _since_event(event, history.sightings[change.topic], variant)
-        added = shown
+            exact_offer = None
+            sightings = _since_event(event, history.sightings[change.topic], exact_offer)
+        added = sightings
         if event.is_stored:
-            added = _since_event(event, self._added_by_topic[change.topic], variant)
+            added = _since_event(event, self._added_by_topic[change.topic], exact_offer)
         previous_ad_count = event.ads
-        update_ad_count(history, event, added=added, shown=shown)
+        update_ad_count(history, event, added=added, sightings=sightings)
 
         if change.old_topic and not change.replaces_offer:
             # Another number has changed, as in "Over 300 Stores". OCR may have misread either side.
@@ -118,10 +118,12 @@ class EventReviser:
             is_old_certain = is_reliably_read(history.latest_sightings(change.old_topic))
             event.is_doubted = not (is_new_certain and is_old_certain)
         elif change.kind in _NEW_PHRASE_KINDS and not phrase.terms:
-            self._reclassify_phrase(event, shown, has_gained_ads=0 < previous_ad_count < event.ads)
+            self._reclassify_phrase(
+                event, sightings, has_gained_ads=0 < previous_ad_count < event.ads
+            )
 
     def _reclassify_phrase(
-        self, event: CopyEvent, shown: list[Sighting], *, has_gained_ads: bool
+        self, event: CopyEvent, sightings: list[Sighting], *, has_gained_ads: bool
     ) -> None:
         """Demote a phrase that follows an older template; promote a rare phrase that gained ads."""
         family = event.change.family or self._family_by_topic.get(event.change.topic)
@@ -136,13 +138,17 @@ class EventReviser:
         may_be_promoted = kind is CopyChangeKind.RARE_PHRASE and has_gained_ads
         if has_older_template:
             kind = CopyChangeKind.VARIANT
-        elif may_be_promoted and is_widespread_message(self._history, shown):
+        elif may_be_promoted and is_widespread_message(self._history, sightings):
             kind = CopyChangeKind.NEW_PHRASE
         event.change = replace(event.change, kind=kind, family=family)
 
     @cached_property
     def _family_by_topic(self) -> Mapping[int, int]:
-        """Family IDs: the one that the first phrase's event has, or else that phrase's topic."""
+        """The ID of each topic's family.
+
+        A family is named after the topic of its first phrase, unless that phrase's event already
+        belongs to a family.
+        """
         family_by_topic = {}
         for topic, first_topic in find_families(self._history).items():
             first_event = self._log.began.get(first_topic)
@@ -154,10 +160,10 @@ class EventReviser:
 
 
 def _since_event(
-    event: CopyEvent, sightings: Iterable[Sighting], variant: int | None
+    event: CopyEvent, sightings: Iterable[Sighting], exact_offer: int | None
 ) -> list[Sighting]:
     """Return the sightings shown on or after an event's day, only of one exact offer if given."""
     current = [sighting for sighting in sightings if sighting.version.last_day >= event.day]
-    if variant is None:
+    if exact_offer is None:
         return current
-    return [sighting for sighting in current if exact_offer_hash(sighting.phrase) == variant]
+    return [sighting for sighting in current if exact_offer_hash(sighting.phrase) == exact_offer]

@@ -40,7 +40,8 @@ class Origin(NamedTuple):
 
     check_id: int
     known_at: datetime
-    position: int | None = None  # Its serial number in the news. None gives news the next one.
+    position: int | None = None
+    """The serial number in the news. If None, an event that is news gets the next number."""
 
 
 class NewEvent(NamedTuple):
@@ -52,20 +53,20 @@ class NewEvent(NamedTuple):
 
 
 def read_topic_events(
-    connection: Connection, domain: str, topics: Collection[int], *, with_unsettled: bool = False
+    connection: Connection, domain: str, topics: Collection[int], *, with_revisable: bool = False
 ) -> list[CopyEvent]:
     """Return each topic's latest start, ending and replacement.
 
-    `with_unsettled` adds its other recent starts and changes, which may still be revised. Products
+    `with_revisable` adds its other recent starts and changes, which may still be revised. Products
     with the same price share a topic, so the latest event need not be about the right product.
     """
     # Only the indexes by topic match `domain || ''`, so stale statistics cannot favour another.
     to_topic = t"domain || '' = {domain} AND CAST(move ->> 'topic' AS integer) = topic"
     from_topic = t"domain || '' = {domain} AND CAST(move ->> 'old_topic' AS integer) = topic"
-    # A variant is a known phrase for another product. It replaces nothing. Nor does it count as a
-    # start if its family (group of similar changes) has the ID of its own topic.
+    # A variant is a known phrase for another product, so it replaces nothing.
     is_not_variant = t"move ->> 'kind' <> {CopyChangeKind.VARIANT}"
 
+    # A variant whose `family` is its own topic only adds a product to an offer that began before.
     latest_start = t"""
         SELECT * FROM events
         WHERE {to_topic} AND away_since IS NULL
@@ -80,12 +81,13 @@ def read_topic_events(
         SELECT * FROM events WHERE {from_topic} AND {is_not_variant}
         ORDER BY day DESC LIMIT 1
     """
+    # These two select no rows unless `with_revisable` is true.
     recent_changes = t"""
-        SELECT * FROM events WHERE {from_topic} AND {with_unsettled}
+        SELECT * FROM events WHERE {from_topic} AND {with_revisable}
         ORDER BY day DESC LIMIT {_MAX_EVENTS_PER_TOPIC:literal}
     """
     recent_starts = t"""
-        SELECT * FROM events WHERE {to_topic} AND away_since IS NULL AND {with_unsettled}
+        SELECT * FROM events WHERE {to_topic} AND away_since IS NULL AND {with_revisable}
         ORDER BY day DESC, id DESC LIMIT {_MAX_EVENTS_PER_TOPIC:literal}
     """
     query = t"""

@@ -56,9 +56,16 @@ class OfferEvent(NamedTuple):
     read_ads: int | None = None
     """How many of the domain's active ads had their text read; None if all did."""
 
+    @property
+    def is_ending(self) -> bool:
+        """Whether the event says that the offer is no longer shown."""
+        return self.away_since is not None
+
 
 @dataclass(frozen=True, slots=True)
 class _RankedEvent:
+    """An event as it is stored in JSON, under these field names."""
+
     id: int
     points: float
     """The impact, together with that of similar events within a week."""
@@ -68,6 +75,8 @@ class _RankedEvent:
 
 @dataclass(frozen=True, slots=True)
 class _RunRow:
+    """A row of `offer_runs`. The fields are named after its columns."""
+
     first_day: date
     last_day: date | None
     """None while an ad shows the offer, so that an uneventful check changes no row."""
@@ -87,6 +96,7 @@ class _RunRow:
     last_ads: int
     """How many ads still show the offer."""
     move_days: Sequence[date]
+    """The days of the arrivals, which the table calls moves."""
     moves: Sequence[_RankedEvent]
     """The arrivals, one for each of `move_days`."""
     ending: _RankedEvent | None
@@ -138,7 +148,8 @@ def _build_row(
         if change_days:
             # A replacement ends the run early, but never before the day after its last showing.
             is_replaced = True
-            replaced_on = max(min(change_days), run.last_day + _DAY)
+            first_day_without = run.last_day + _DAY
+            replaced_on = max(min(change_days), first_day_without)
             ends_on = min(ends_on, replaced_on)
 
     started = Counter({cohort.run.first_day: cohort.ads for cohort in cohorts})
@@ -162,7 +173,7 @@ def _build_row(
 
 
 def _is_arrival(event: OfferEvent, topic: int) -> bool:
-    if event.change.topic != topic or event.away_since:
+    if event.change.topic != topic or event.is_ending:
         return False
     # An offer that spreads to more ads or products has begun before.
     if event.change.kind is CopyChangeKind.OFFER_SPREAD:

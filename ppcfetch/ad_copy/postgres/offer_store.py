@@ -14,11 +14,14 @@ Terms:
 The SQL has three hints for the planner. `OFFSET 0` makes a subquery one index lookup per outer row.
 `domain || ''` rules out the indexes by domain, which stale statistics might otherwise favour.
 `ctid = ANY(ARRAY(…))` changes the rows just found by their physical address, without a join.
+
+In both tables, the date '-infinity' means an unknown start, and 'infinity' that ads still run.
 """
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from datetime import date
+from string.templatelib import Template
 from typing import Any
 
 import msgspec
@@ -104,39 +107,13 @@ def _insert_ads(
     1-10 May with a pause of two days, and 1-3 June.
     """
     statement = t"""
-        WITH shown AS (
-            -- One row for each offer of each version.
-            SELECT advertiser, creative, version.id, topic, phrase_id, first_day, last_day,
-                longest_pause,
-                replaced_on IS NULL AND last_day > {stopped_by} AS is_shown,
-                -- The last day of the ad's previous version with this offer.
-                lag(last_day) OVER (PARTITION BY advertiser, creative, topic ORDER BY version.id)
-                    AS previous_day
-            FROM unnest(CAST({advertisers} AS text[]), CAST({creatives} AS text[]))
-                AS wanted (advertiser, creative)
-            CROSS JOIN LATERAL (
-                SELECT {archive_day_sql(t"first_shown")} AS ad_first_day,
-                    {archive_day_sql(t"last_shown")} AS ad_last_day
-                FROM ads
-                WHERE domain = {domain} AND advertiser_id = advertiser AND creative_id = creative
-                OFFSET 0
-            ) ad
-            CROSS JOIN LATERAL (
-                SELECT * FROM ad_versions
-                WHERE domain = {domain} AND advertiser_id = advertiser AND creative_id = creative
-                OFFSET 0
-            ) version
-            -- These two joins only name values. A version begins with an edit or with its ad, and
-            -- lasts until it is replaced or the ad stops.
-            CROSS JOIN coalesce(edited_on, ad_first_day, '-infinity') AS first_day
-            CROSS JOIN greatest(first_day, least(ad_last_day, replaced_on - 1)) AS last_day
-            CROSS JOIN unnest(offer_topics, offer_phrase_ids) AS offer (topic, phrase_id)
-            WHERE ad_last_day IS NOT NULL
+        WITH version_offers AS (
+            {_version_offers_sql(domain, advertisers, creatives, stopped_by)}
         ), numbered AS (
             -- Counting the starts so far gives all versions of one period the same number.
             SELECT *, count(*) FILTER (WHERE starts_period)
                 OVER (PARTITION BY advertiser, creative, topic ORDER BY id) AS period_number
-            FROM shown
+            FROM version_offers
             -- The first version starts a period. So does one after a gap of over a week, because
             -- such a gap may end a run.
             CROSS JOIN coalesce(first_day > previous_day + {RECENT_PERIOD.days:literal}, true)
@@ -163,6 +140,40 @@ def _insert_ads(
         RETURNING advertiser_id, topic
     """
     return run_sql(connection, statement).all()
+
+
+def _version_offers_sql(
+    domain: str, advertisers: list[str], creatives: list[str], stopped_by: date
+) -> Template:
+    """Return SQL with a row for each offer of each version of the ads, with the version's days."""
+    return t"""
+        SELECT advertiser, creative, version.id, topic, phrase_id, first_day, last_day,
+            longest_pause,
+            replaced_on IS NULL AND last_day > {stopped_by} AS is_shown,
+            -- The last day of the ad's previous version with this offer.
+            lag(last_day) OVER (PARTITION BY advertiser, creative, topic ORDER BY version.id)
+                AS previous_day
+        FROM unnest(CAST({advertisers} AS text[]), CAST({creatives} AS text[]))
+            AS wanted (advertiser, creative)
+        CROSS JOIN LATERAL (
+            SELECT {archive_day_sql(t"first_shown")} AS ad_first_day,
+                {archive_day_sql(t"last_shown")} AS ad_last_day
+            FROM ads
+            WHERE domain = {domain} AND advertiser_id = advertiser AND creative_id = creative
+            OFFSET 0
+        ) ad
+        CROSS JOIN LATERAL (
+            SELECT * FROM ad_versions
+            WHERE domain = {domain} AND advertiser_id = advertiser AND creative_id = creative
+            OFFSET 0
+        ) version
+        -- These two joins only name values. A version begins with an edit or with its ad, and
+        -- lasts until it is replaced or the ad stops.
+        CROSS JOIN coalesce(edited_on, ad_first_day, '-infinity') AS first_day
+        CROSS JOIN greatest(first_day, least(ad_last_day, replaced_on - 1)) AS last_day
+        CROSS JOIN unnest(offer_topics, offer_phrase_ids) AS offer (topic, phrase_id)
+        WHERE ad_last_day IS NOT NULL
+    """
 
 
 def queue_pending_ads(connection: Connection, domain: str) -> None:
@@ -284,6 +295,7 @@ def _delete_runs(
 
 
 def _insert_runs(connection: Connection, domain: str, rows_json: str) -> None:
+    """Insert runs from JSON. `offer_runs._RunRow` explains the columns."""
     statement = t"""
         INSERT INTO offer_runs (
             domain, advertiser_id, topic, first_day, last_day, ends_on, is_replaced, is_doubted,
@@ -303,8 +315,9 @@ def _insert_runs(connection: Connection, domain: str, rows_json: str) -> None:
 def _update_steady_from(connection: Connection, domain: str, topics: list[int]) -> None:
     """Store since when each run has been its topic's only run, with no change of ads and no event.
 
-    A run that is not steady in that sense gets 'infinity'.
+    Reports about later days can then skip the offer's history. Any other run gets 'infinity'.
     """
+    # The runs are found once, by topic. The UPDATE then needs only their addresses (`ctid`).
     statement = t"""
         WITH changed_runs AS MATERIALIZED (
             SELECT run.* FROM unnest(CAST({topics} AS integer[])) AS offer_topic
@@ -348,10 +361,11 @@ def _benefit_columns(terms: Terms | None) -> dict[str, Any]:
 def _read_offer_events(
     connection: Connection, domain: str, advertisers: list[str], topics: list[int]
 ) -> Mapping[_Offer, Sequence[OfferEvent]]:
-    """Return the events that lead to each offer or away from it."""
+    """Return the events that lead to each offer or away from it. `move` is a `CopyChange`."""
     # The table `sightings` lists the versions that show a topic.
     comes_from_one_picture = t"""(
-        SELECT count(picture) = count(*) AND count(DISTINCT picture) = 1
+        SELECT count(picture) = count(*) -- No version has exact text,
+            AND count(DISTINCT picture) = 1 -- and all have the same picture.
         FROM (
             SELECT (SELECT picture FROM ad_versions WHERE id = version_id)
             FROM sightings

@@ -364,9 +364,9 @@ def read_phrases_by_key(
     rows = run_sql(connection, query, plan_once=True).all()
     # `name_id` is the phrase that is quoted as context, usually the ad's headline. A context may
     # have a context of its own, hence the recursion.
-    name_keys = {(row.domain, row.name_id) for row in rows if row.name_id}
-    names = read_phrases_by_key(connection, name_keys)
-    return {(row.domain, row.id): _phrase_from_row(row, names) for row in rows}
+    context_keys = {(row.domain, row.name_id) for row in rows if row.name_id}
+    contexts = read_phrases_by_key(connection, context_keys)
+    return {(row.domain, row.id): _phrase_from_row(row, contexts) for row in rows}
 
 
 def phrase_columns(phrases: Iterable[Phrase]) -> dict[str, list[int]]:
@@ -406,13 +406,13 @@ def _phrase_row(domain: str, phrase: Phrase) -> dict[str, object]:
         "is_exact": phrase.is_exact,
         "terms": phrase.terms,
         "is_variant": phrase.is_variant,
-        "name_id": phrase.name.id if phrase.name else None,
+        "name_id": phrase.context.id if phrase.context else None,
         "former_topics": phrase.former_topics,
         "language": phrase.language,
     }
 
 
-def _phrase_from_row(row: Row[Any], names: Mapping[tuple[str, int], Phrase]) -> Phrase:
+def _phrase_from_row(row: Row[Any], contexts: Mapping[tuple[str, int], Phrase]) -> Phrase:
     return Phrase(
         row.id,
         row.topic,
@@ -422,7 +422,7 @@ def _phrase_from_row(row: Row[Any], names: Mapping[tuple[str, int], Phrase]) -> 
         row.is_exact,
         terms=_TERMS_DECODER.decode(row.terms) if row.terms else None,
         is_variant=row.is_variant,
-        name=names.get((row.domain, row.name_id)),
+        context=contexts.get((row.domain, row.name_id)),
         former_topics=tuple(row.former_topics),
         language=row.language,
     )

@@ -18,14 +18,14 @@ In the SQL, `OFFSET 0` makes PostgreSQL run a subquery as one index lookup per o
 from collections.abc import Mapping
 from datetime import date, datetime, timedelta
 from string.templatelib import Template
+from typing import Any
 
 import msgspec
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, index_keys, last_seen
 from ppcfetch.ad_copy.launches import day_of_end
 from ppcfetch.ad_copy.postgres.older_ads import FAR_FUTURE
-from ppcfetch.ad_copy.postgres.phrase_store import phrase_columns
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, archive_day, archive_day_sql, start_of
 from ppcfetch.events.checks import PHRASE_END_AGE
@@ -38,6 +38,7 @@ _DAY = timedelta(days=1)
 
 def update_awaiting_review(connection: Connection, domain: str, today: date) -> None:
     """Update the dates of the versions that were just evaluated or replaced."""
+    # Those versions have a review scheduled, but no last day yet.
     versions = t"""
         SELECT * FROM ad_versions
         WHERE domain = {domain} AND review_on IS NOT NULL AND shown_until IS NULL
@@ -118,7 +119,8 @@ def _update_dates(
                 AND creative_id = wanted.creative_id
             OFFSET 0
         ) ad
-        -- The version lasts until it is replaced or its ad stops, and at least for its first day.
+        -- This join only names a value. The version lasts until the day before it is replaced, or
+        -- until its ad stops, and at least for its first day.
         CROSS JOIN greatest(coalesce(edited_on, ad_first_day), least(ad_last_day, replaced_on - 1))
             AS version_last_day
         CROSS JOIN LATERAL (
@@ -129,33 +131,37 @@ def _update_dates(
                 CASE WHEN replaced_on IS NOT NULL OR version_last_day <= {today - ARCHIVE_LAG}
                     THEN version_last_day END AS new_shown_until
         ) new_dates
-        WHERE pending IS NULL
+        WHERE pending IS NULL -- The version is evaluated.
             AND (new_stopped_on, new_shown_until) IS DISTINCT FROM (ad_stopped_on, shown_until)
     """
-    updates = [
-        t"""
-        WITH sighted AS (
+    rows = run_sql(connection, stale_versions_query)
+    updates = [_store_dates_sql(row, today, previous_check_day) for row in rows]
+    run_for_each_row(connection, updates)
+
+
+def _store_dates_sql(row: Row[Any], today: date, previous_check_day: date | None) -> Template:
+    """Return SQL that stores a version's new dates. A NULL `shown_until` means that it runs."""
+    return t"""
+        WITH updated_sightings AS (
             UPDATE sightings SET shown_until = {row.new_shown_until} WHERE version_id = {row.id}
         )
         UPDATE ad_versions SET
-            -- A copy of the ad's dates saves lists from looking up stopped ads, which in time are
-            -- the majority.
+            -- The ad's dates are copied here, so that queries for lists can skip stopped ads
+            -- without reading `ads`. In time, most ads are stopped.
             ad_began_on = {row.ad_first_day},
             ad_stopped_on = {row.new_stopped_on},
             shown_until = {row.new_shown_until},
             -- A changed last day makes a review due today.
             review_on = CASE WHEN shown_until IS DISTINCT FROM {row.new_shown_until}
                 THEN {today} ELSE review_on END,
-            -- If a stopped version was shown again, it paused at least until the previous check.
+            -- If a stopped version runs again or has a later last day, it has paused at least until
+            -- the previous check. Otherwise the CASE is NULL, which `greatest` ignores.
             longest_pause = greatest(longest_pause, CASE
                 WHEN (shown_until >= {row.new_shown_until}) IS NOT true
                 THEN CAST({previous_check_day} AS date) - shown_until
             END)
         WHERE id = {row.id}
-        """
-        for row in run_sql(connection, stale_versions_query)
-    ]
-    run_for_each_row(connection, updates)
+    """
 
 
 def mark_evaluated(
@@ -170,20 +176,21 @@ def mark_evaluated(
         review_on = None
         if not _is_running(version, history.today):
             review_on = history.today
-        # `phrase_columns` lists the offers backwards, so this stores them in the order of topics.
         phrases = list(history.topics_in(version).values())
-        columns = phrase_columns(reversed(phrases))
+        offers = [phrase for phrase in phrases if phrase.terms]
+        offer_topics = [offer.topic for offer in offers]
+        offer_ids = [offer.id for offer in offers]
         updates.append(t"""
             UPDATE ad_versions SET pending = NULL, review_on = {review_on},
                 named_ids = CAST({list(version.quoted_offer_ids)} AS integer[]),
-                offer_topics = CAST({columns["offer_topics"]} AS integer[]),
-                offer_phrase_ids = CAST({columns["offer_phrase_ids"]} AS integer[])
+                offer_topics = CAST({offer_topics} AS integer[]),
+                offer_phrase_ids = CAST({offer_ids} AS integer[])
             WHERE id = {version_id}
         """)
-        phrases_by_topic = dict(index_keys(version, history.phrases))
-        for topic in phrases_by_topic:
+        # The column `topic` also holds the hashes by which offers are found.
+        for key in dict(index_keys(version, history.phrases)):
             sightings.append(
-                {"version_id": version_id, "topic": topic, "advertiser_id": version.advertiser_id}
+                {"version_id": version_id, "topic": key, "advertiser_id": version.advertiser_id}
             )
     run_for_each_row(connection, updates)
 
@@ -222,7 +229,9 @@ def _next_review(version: AdVersion, history: PhraseHistory) -> date | None:
     """Return the next day on which a version counts as gone, or its phrases as ended."""
     if _is_running(version, history.today):
         return None
-    days = [version.last_day + ARCHIVE_LAG + _DAY, version.last_day + PHRASE_END_AGE]
+    gone_on = version.last_day + ARCHIVE_LAG + _DAY  # Until then, Google may just be late.
+    phrases_end_on = version.last_day + PHRASE_END_AGE
+    days = [gone_on, phrases_end_on]
     for offer in history.offers_in(version):
         sightings = history.latest_sightings(offer.topic)
         if sightings and last_seen(sightings) == version.last_day:  # No ad showed the offer later.

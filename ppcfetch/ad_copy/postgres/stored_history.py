@@ -4,15 +4,9 @@ A new ad says "Tents From $60". To tell whether that is a price cut, the detecto
 ads that said "Tents From" with any amount, and the events that are stored about them. It does not
 need the domain's other 100,000 ads. So the cost depends on the new text, not on the domain's size.
 
-Terms:
-
-- A *version* is an ad's text over a range of days.
-- A *topic* is the positive ID that equivalent phrases share.
-- A *wording* is an offer's text without its amount, such as "Tents From #".
-- The table `sightings` finds versions by *index key*. That is a topic, or one of the negative
-  hashes of `offer_keys`, such as that of a wording.
-- A *quotation* is an offer with its headline, as news quotes it. A version's `named_ids` are the
-  phrase IDs of its quotations.
+A *version* is an ad's text over a range of days. The table `sightings` finds versions by *index
+key*. A positive key is a *topic*, the ID that equivalent phrases share. A negative key is a hash
+from `offer_keys`, such as that of the *wording* "Tents From #", an offer without its amount.
 """
 
 from collections import Counter
@@ -72,8 +66,9 @@ class StoredHistory:
         phrase_ids = []
         for row in _select_versions(self._connection, self._domain, missing_ids):
             self._versions[row.id] = _version_from_row(row)
-            if not row.pending:
+            if not row.pending:  # Only text that was searched for changes counts as history.
                 self._evaluated_ids.add(row.id)
+            # The column `named_ids` has the offers as news quotes them.
             phrase_ids += [*row.phrase_ids, *row.named_ids]
         self._load_phrases(phrase_ids)
 
@@ -99,7 +94,7 @@ class StoredHistory:
         return self.read_versions(run_sql(self._connection, ids_by_ad_query).scalars().all())
 
     def store_quotations(self, versions: Mapping[int, AdVersion]) -> dict[int, AdVersion]:
-        """Create and store the versions' quotations, and return the versions."""
+        """Store each offer with its headline, as news quotes it, and return the versions."""
         extend_idle_timeout(self._connection, len(versions))
         book = open_phrasebook(self._connection, self._domain)
         quote_offers(self.phrases, versions.values(), book)
@@ -117,7 +112,8 @@ class StoredHistory:
     def load_around(self, versions: Collection[AdVersion]) -> tuple[PhraseHistory, CopyEventLog]:
         """Load the history and the stored copy changes that are relevant to the versions.
 
-        Each step follows the phrases that the steps before it have loaded, so their order matters.
+        Each `_load_…` call adds versions and phrases to this object's cache. Later steps search
+        that cache, so the order matters.
         """
         extend_idle_timeout(self._connection, len(versions))
         own_phrases = set[Phrase]()
@@ -133,22 +129,19 @@ class StoredHistory:
         similar_phrases = self._load_similar_phrases(own_phrases)
 
         # 2. The events of the versions' topics, and of the same wordings with other amounts.
-        same_wording = self._loaded_offers_in(own_wordings)
-        other_amounts = {offer.topic for offer in same_wording} - own_topics
-        events = self._read_events(own_topics, with_unsettled=True)
-        events += self._read_events(other_amounts)
+        same_wording_offers = self._loaded_offers_in(own_wordings)
+        topics_of_other_amounts = {offer.topic for offer in same_wording_offers} - own_topics
+        events = self._read_events(own_topics, with_revisable=True)
+        events += self._read_events(topics_of_other_amounts)
         self._load_event_phrases(events)
 
         # 3. The ads behind those events, and the ads with the similar phrases.
         event_phrases = self._load_event_phrases(self._events_about(own_wordings, events))
         self._load_by_keys({phrase.topic for phrase in (*event_phrases, *similar_phrases)})
-        related_offers = [phrase for phrase in (*event_phrases, *same_wording) if phrase.terms]
-        variant_keys = {exact_offer_hash(offer) for offer in related_offers}
-        wording_keys = {wording_hash(offer) for offer in related_offers}
-        self._load_by_keys(variant_keys | wording_keys)
+        self._load_ads_in_same_words([*event_phrases, *same_wording_offers])
 
         # 4. The events of all other topics whose ads are now loaded.
-        added_topics = {key for key in self._loaded_keys - own_topics if key > 0}
+        added_topics = self._loaded_topics() - own_topics
         events += self._read_events(added_topics)
         self._load_event_phrases(events)
 
@@ -177,9 +170,16 @@ class StoredHistory:
 
         # For "Was $80, Now $60", the ads that have shown $80.
         self._load_by_keys({former_price_hash(offer) for offer in offers})
-        self._load_by_keys(self._topics_beside_bare_amounts(versions))
+        self._load_by_keys(self._topics_beside_lone_amounts(versions))
 
-    def _topics_beside_bare_amounts(self, versions: Iterable[AdVersion]) -> set[int]:
+    def _load_ads_in_same_words(self, phrases: Iterable[Phrase]) -> None:
+        """For each offer among `phrases`, load the ads with its amount and with other amounts."""
+        offers = [phrase for phrase in phrases if phrase.terms]
+        exact_keys = {exact_offer_hash(offer) for offer in offers}
+        wording_keys = {wording_hash(offer) for offer in offers}
+        self._load_by_keys(exact_keys | wording_keys)
+
+    def _topics_beside_lone_amounts(self, versions: Iterable[AdVersion]) -> set[int]:
         """Return the topics shown beside a lone "From $80" until just before the versions began.
 
         Other ads with those topics are needed to distinguish a product's name from a slogan.
@@ -219,13 +219,16 @@ class StoredHistory:
         self._load_phrases(similar_ids)
         return [self.phrases[phrase_id] for phrase_id in similar_ids]
 
+    def _loaded_topics(self) -> set[int]:
+        return {key for key in self._loaded_keys if key > 0}  # The other keys are hashes.
+
     def _loaded_offers_in(self, wordings: Collection[int]) -> list[Phrase]:
         offers = (phrase for phrase in self.phrases.values() if phrase.terms)
         return [offer for offer in offers if wording_hash(offer) in wordings]
 
-    def _read_events(self, topics: set[int], *, with_unsettled: bool = False) -> list[CopyEvent]:
+    def _read_events(self, topics: set[int], *, with_revisable: bool = False) -> list[CopyEvent]:
         return read_topic_events(
-            self._connection, self._domain, topics, with_unsettled=with_unsettled
+            self._connection, self._domain, topics, with_revisable=with_revisable
         )
 
     def _events_about(self, wordings: set[int], events: Iterable[CopyEvent]) -> list[CopyEvent]:
@@ -271,7 +274,7 @@ class StoredHistory:
         if not missing_keys:
             return
         self._loaded_keys |= missing_keys
-        ids = _select_ids_by_topic(self._connection, self._domain, list(missing_keys), limit)
+        ids = _select_ids_by_key(self._connection, self._domain, list(missing_keys), limit)
         self.read_versions(ids)
 
     def _build_history(self) -> PhraseHistory:
@@ -345,15 +348,17 @@ def _select_versions(connection: Connection, domain: str, ids: list[int]) -> Seq
     return run_sql(connection, query).all()
 
 
-def _select_ids_by_topic(
-    connection: Connection, domain: str, topics: list[int], limit: int
+def _select_ids_by_key(
+    connection: Connection, domain: str, keys: list[int], limit: int
 ) -> Sequence[int]:
-    """Return the IDs of the latest `limit` versions for each topic and advertiser."""
+    """Return the IDs of the latest `limit` versions for each index key and advertiser."""
+    # The column `topic` holds the key. The recursion lists each key's advertisers with one index
+    # lookup each, whereas DISTINCT would read all of the key's rows.
     query = t"""
         WITH RECURSIVE topic_advertisers (topic, advertiser) AS (
             -- Begin each topic with a dummy that sorts before every advertiser.
             SELECT topic, CAST('' AS text) COLLATE "C"
-            FROM unnest(CAST({topics} AS integer[])) AS topic
+            FROM unnest(CAST({keys} AS integer[])) AS topic
             UNION ALL
             -- Skip through the index to the topic's next advertiser.
             SELECT topic, advertiser_id FROM topic_advertisers
@@ -371,6 +376,6 @@ def _select_ids_by_topic(
                 AND advertiser_id = advertiser
             ORDER BY shown_until DESC, version_id DESC LIMIT {limit}
         ) latest
-        WHERE advertiser <> ''
+        WHERE advertiser <> '' -- Leave out the dummies.
     """
     return run_sql(connection, query).scalars().all()

@@ -71,12 +71,14 @@ def _guess_language(text: str, ad: str) -> str:
     lowered = lower_unaccented(text)
     hinted_languages = [code for code in vocabularies() if _weak_hints(code).search(lowered)]
     hints_only_at_english = hinted_languages == [ENGLISH]
-    # Ads in every language have some English, and many countries have a dollar.
-    may_be_english = _is_english_name(text) and not _is_too_foreign_for_english(ad)
+    # Ads in every language have some English, and many countries have a dollar. So guess English
+    # only for a text that is little more than names.
+    may_be_english = _has_few_unknown_words(text) and not _is_too_foreign_for_english(ad)
 
     for code in (*ad_languages, *hinted_languages):
         if code == ENGLISH and not may_be_english:
             continue
+        # A hint such as "$" outweighs a language that a long ad matches only by chance.
         if hints_only_at_english and _has_too_few_words_of(code, ad):
             continue
         if not _has_foreign_letters(text, code):
@@ -140,8 +142,8 @@ def _score_word(word: str) -> Mapping[str, int]:
     return scores
 
 
-def _is_english_name(text: str) -> bool:
-    """Return whether a text is like "Garden chairs", and not like a sentence of unknown words."""
+def _has_few_unknown_words(text: str) -> bool:
+    """Return whether at most one lowercase word is no English stop word, as in "Garden chairs"."""
     stop_words = vocab_pattern(ENGLISH, "stop_words")
     unknown_words = 0
     for word in _WORD_PATTERN.findall(text):

@@ -112,15 +112,20 @@ def find_amounts(text: str) -> Iterator[Amount]:
             return
         amount = _parse_match(match)
         if amount is None:
-            # Skip only the first half of a rejected match, because the second may begin a real
-            # amount: "TOP 10 €" has one. A group that took no part in the match ends at -1.
-            first_half_end = max(match.end("leading_unit"), match.end("number_before_unit"))
-            position = max(first_half_end, match.start() + 1)
+            position = _middle_of(match)  # "TOP 10" is no amount, but "10 €" in "TOP 10 €" is.
         elif model_length := _model_number_length(text, amount):
             position = amount.start + model_length
         else:
             yield amount
             position = match.end()
+
+
+def _middle_of(match: re.Match[str]) -> int:
+    """Return the position after a match's first half, which is either its unit or its number."""
+    for group in ("leading_unit", "number_before_unit"):
+        if match[group]:
+            return match.end(group)
+    return match.start() + 1
 
 
 def _parse_match(match: re.Match[str]) -> Amount | None:
@@ -310,10 +315,12 @@ def _symbol_regex(symbol: str) -> str:
     """Return a regex for a currency symbol that, in spaced scripts, is not part of a word."""
     if unicodedata.east_asian_width(symbol[0]) == "W" or symbol == "บาท":
         return symbol
-    # Chinese may touch "NT$", so list Latin letters. A Chinese range takes a second to compile.
+    # Chinese text may touch "NT$", so only Latin letters count beside an ASCII symbol. Listing
+    # those compiles much faster than excluding the Chinese ones.
     letter = "[A-Za-z\u00c0-\u017f]" if symbol.isascii() else r"[^\W\d_]"
 
-    # The lookbehind follows the first character, so that most symbols fail immediately.
+    # "kr" becomes `k(?<!letter.)r(?!letter)`, where the dot steps back over the k. Testing the
+    # first character before the lookbehind lets most symbols fail immediately.
     before = ""
     if re.fullmatch(r"[A-Z]{2}\$", symbol):  # A feed may glue it to a word: "BlueNZ$89".
         before = "(?<![A-Z].)"
