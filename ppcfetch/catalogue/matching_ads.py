@@ -326,10 +326,9 @@ class _Batch:
     """The ads of a large domain that are loaded in full."""
 
     ads: tuple[StoredAd, ...]
-    """The matches are taken from these."""
     has_every_match: bool
     recent_ads: tuple[StoredAd, ...] | None = None
-    """If set, the ads that fail only the time filter are taken from these instead of `ads`."""
+    """If set, the ads that fail only the time filter are taken from these, not from `ads`."""
 
 
 class _NewestAdsReader:

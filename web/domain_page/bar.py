@@ -65,7 +65,6 @@ class FreshnessBar:
     label: str = ""
     """The button's text."""
     is_warning: bool = False
-    """Whether the bar is styled as a warning."""
     auto_submits: bool = False
     """Whether the button's form is submitted automatically when the page opens."""
     progress: tuple[int, int] | None = None

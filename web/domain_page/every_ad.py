@@ -182,7 +182,6 @@ def _requested_filters(domain: DomainName) -> DomainQuery:
 
 
 def _sort_links(current: AdSort, url_args: _UrlArguments) -> list[tuple[str, str, bool]]:
-    """Return (label, URL, whether it is selected) for each sort order."""
     return [
         (label, _list_url(url_args, sort=sort), sort is current) for sort, label in SORTS.items()
     ]
