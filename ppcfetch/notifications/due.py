@@ -24,7 +24,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import enqueue_jobs, promote
 from ppcfetch.watches.lateness.late_reasons import record_late_reasons
-from ppcfetch.watches.lateness.lateness import record_late_watches
+from ppcfetch.watches.lateness.notices import record_late_watches
 from ppcfetch.watches.lateness.stoppages import why_checks_stopped
 
 MESSAGE = "message"

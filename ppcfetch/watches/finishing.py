@@ -4,7 +4,8 @@ from sqlalchemy import Connection
 
 from ppcfetch.checks.permits.forecast import Forecast, read_forecast
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.watches.due import UNFINISHED_CHECKS_SQL, describe_limits
+from ppcfetch.watches.due import UNFINISHED_CHECKS_SQL
+from ppcfetch.watches.next_check import describe_limits
 
 
 def describe_waiting_checks(

@@ -47,6 +47,7 @@ _CAUSES = {
     _LATE: _("we have not read all the ads in Google’s archive since then"),
     **{reason.value: Extent(reason).cause for reason in PartialReason},
 }
+_NO_COMPLETE_CHECK = _CAUSES[PartialReason.UNFINISHED]
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +63,7 @@ class NewsWarning:
     today: date
 
     @property
-    def named(self) -> list[DomainName]:
+    def domains_to_name(self) -> list[DomainName]:
         """The domains that a sentence about all of them names."""
         return [DomainName(name) for name in islice(self.domains, MAX_WARNING_NAMES)]
 
@@ -71,9 +72,9 @@ class NewsWarning:
         return self._sentence({domain: title}, more=0)
 
     def describe_all(self, titles: Mapping[DomainName, str] | None = None) -> str:
-        """Return the warning about all the domains. `titles` may give display names to `named`."""
+        """Return the warning about all the domains. `titles` has names for `domains_to_name`."""
         by_name = {}
-        for domain in self.named:
+        for domain in self.domains_to_name:
             by_name[domain.name] = titles[domain] if titles else domain.unicode
         return self._sentence(by_name, more=len(self.domains) - len(by_name))
 
@@ -87,32 +88,42 @@ class NewsWarning:
         days = {self.domains[name] for name in titles}
         if more:
             days = set(self.domains.values())
-        # If the domains differ, each gets its own day: "Oak (since 11 January) and Elm (since …)".
-        has_several_days = len(days) > 1
-
-        names = []
-        for name, title in titles.items():
-            known_until = self.domains[name]
-            if self.has_unknown_days and known_until and has_several_days:
-                day = day_in_words(known_until, self.today)
-                names.append(_("{} (since {})").format(isolate_bidi(title), day))
-            else:
-                names.append(isolate_bidi(title))
-        if more:
-            names.append(_("{} more").format(number(more)))
-        subject = format_list(names, locale=LOCALE)
-
         # In one warning, either all domains have a `known_until` or none has.
-        any_day = days.pop()
-        has_complete_check = self.cause != _CAUSES[PartialReason.UNFINISHED]
-        if any_day is None and has_complete_check:
+        any_day = next(iter(days))
+
+        if any_day is None and self.cause != _NO_COMPLETE_CHECK:
             template = _(
                 "Offers of {} cannot be compared and other news may be missing, because {}."
             )
-            return template.format(subject, self.cause)
-        if self.has_unknown_days and any_day and not has_several_days:
-            subject = _("{} since {}").format(subject, day_in_words(any_day, self.today))
+            return template.format(_list_names(titles, more), self.cause)
+
+        if any_day is None or not self.has_unknown_days:
+            subject = _list_names(titles, more)
+        elif len(days) == 1:  # "Oak and Elm since 11 January"
+            day = day_in_words(any_day, self.today)
+            subject = _("{} since {}").format(_list_names(titles, more), day)
+        else:  # "Oak (since 11 January) and Elm (since 14 January)"
+            day_by_domain = {}
+            for name in titles:
+                if known_until := self.domains[name]:
+                    day_by_domain[name] = day_in_words(known_until, self.today)
+            subject = _list_names(titles, more, day_by_domain)
         return _("News about {} may be missing, because {}.").format(subject, self.cause)
+
+
+def _list_names(
+    titles: Mapping[str, str], more: int, day_by_domain: Mapping[str, str] | None = None
+) -> str:
+    """Join display names, as in "Oak, Elm and 3 more"."""
+    names = []
+    for domain, title in titles.items():
+        name = isolate_bidi(title)
+        if day_by_domain:
+            name = _("{} (since {})").format(name, day_by_domain[domain])
+        names.append(name)
+    if more:
+        names.append(_("{} more").format(number(more)))
+    return format_list(names, locale=LOCALE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,7 +146,7 @@ class KnownDays:
 
 @dataclass(frozen=True, slots=True)
 class NewsLimits:
-    """`KnownDays` as a page shows them."""
+    """`KnownDays` ready for a page: each warning is a sentence with the domains' display names."""
 
     known_until: date | None = None
     warnings: Sequence[str] = ()
@@ -170,12 +181,13 @@ def read_known_days(
     """Return the day until which all the domains are known, and the warnings for a period."""
     if not domains:
         return KnownDays()
+    # Thousands of names are quicker to send, and to receive, as one string than as an array.
     names = t"SELECT unnest(string_to_array({' '.join(domains)}, ' '))"
     return _read_known_days(connection, names, first_day, last_day)
 
 
 def _describe(connection: Connection, known: KnownDays) -> NewsLimits:
-    named = [domain for warning in known.warnings for domain in warning.named]
+    named = [domain for warning in known.warnings for domain in warning.domains_to_name]
     titles = read_titles(connection, named)
     return NewsLimits(known.until, [warning.describe_all(titles) for warning in known.warnings])
 
@@ -221,8 +233,8 @@ def _read_domain_states(
     `domains` has their names, separated by spaces. It is null if they need no warning.
     """
     today = t"(SELECT {archive_day_sql(t'now()')})"
-    # A day of the period is compared with the days before it, at most `FORMAT_UNUSED` of them.
-    # Ads from before `gap_before` may be missing, which spoils a comparison that reaches them.
+    # News compares a day with earlier days. "A new ad format" looks back furthest, `FORMAT_UNUSED`
+    # days. Ads from before `gap_before` may be missing, and spoil a comparison that reaches them.
     incomparable_because = t"""CASE
         WHEN {archive_day_sql(t"gap_before")} + {FORMAT_UNUSED:literal} > {first_day}
         THEN {REASON_SQL}
@@ -275,13 +287,16 @@ def _unknown_because_sql(last_day: date, today: Template) -> Template:
         OFFSET 0
     """
     return t"""CASE
+        -- No check has ever completed.
         WHEN domains.checked_at IS NULL THEN {PartialReason.UNFINISHED}
         -- The whole period is known.
         WHEN {KNOWN_UNTIL_SQL} > {last_day} THEN NULL
+        -- The last complete check may have missed running ads.
         WHEN domains.gap_after IS NOT NULL THEN {REASON_SQL}
         -- A worker counts the ads some seconds after the first check that has read them all.
         WHEN {KNOWN_UNTIL_SQL} IS NULL THEN NULL
         WHEN ({may_have_failed}) AND EXISTS ({failed_checks}) THEN {_FAILING:literal}
+        -- More days are unknown than even punctual daily checks would leave.
         WHEN {KNOWN_UNTIL_SQL} < least({last_day}, {today} - {_MIN_SLACK_DAYS:literal})
             THEN {_LATE:literal}
     END"""
@@ -291,7 +306,7 @@ def _read_slack_days(connection: Connection, domains: Sequence[str]) -> dict[str
     """Return by domain how many unknown days its schedule explains, if above the minimum."""
     if not domains:
         return {}
-    # The workers store their settings in `facts`. The default is 24 hours, and 0 means never.
+    # Use the workers' interval, which they store in `facts`. It defaults to 24 hours; 0 is never.
     watch_interval = t"""(
         SELECT interval '1 hour' * nullif(coalesce(
             max(CAST(CAST(value AS json) ->> 'PPCFETCH_SCHEDULE_HOURS' AS float8)), 24

@@ -49,7 +49,7 @@ class RoundPlanner:
     """Plans one round, and stores the users' shares in the transaction of `connection`."""
 
     connection: Connection
-    every: timedelta | None
+    watch_interval: timedelta | None
     """The check interval of watches; None for never. Lists and alerts have their own."""
     count: int
     """The most domains that one query selects."""
@@ -63,47 +63,57 @@ class RoundPlanner:
         With a provider, every check is within the share. Otherwise the share limits only watches,
         and only if `is_paced`. It does not limit an explicitly chosen interval, such as a list's.
         """
-        connection = self.connection
-        pace = read_pace(connection, is_automatic=True)
+        pace = read_pace(self.connection, is_automatic=True)
         if pace.quota:  # Only a paid provider has a quota.
             return PlannedChecks(within_share=self._plan_billed(pace, pace.quota))
-
         daily_share = total_daily_share(pace)
-        stopped = self._fit_stopped(daily_share)
-        watch_share = daily_share if is_paced else inf
-        update_stretches(connection, self.every, watch_share)
-        if watch_share == inf:  # Nothing limits the watches.
-            record_deferred_users(connection, (), self.daily_pages)
-            due = read_due(connection, self.every, self.count, self.daily_pages)
-            return PlannedChecks(outside_share=[*stopped, *due])
+        stopped = self._plan_stopped_checks(daily_share)
+        if is_paced and daily_share < inf:
+            return self._plan_rate_limited(pace, daily_share, stopped)
+        return self._plan_unlimited(stopped)
 
-        # Without a watch interval, only lists and alerts are due.
-        lists_and_alerts = read_due(connection, None, self.count, self.daily_pages)
+    def _plan_unlimited(self, stopped: Sequence[DueDomain]) -> PlannedChecks:
+        """Select every due check, and record that no interval is lengthened and nobody waits."""
+        update_stretches(self.connection, self.watch_interval, daily_share=inf)
+        record_deferred_users(self.connection, (), self.daily_pages)
+        due = read_due(self.connection, self.watch_interval, self.count, self.daily_pages)
+        return PlannedChecks(outside_share=[*stopped, *due])
+
+    def _plan_rate_limited(
+        self, pace: Pace, daily_share: float, stopped: Sequence[DueDomain]
+    ) -> PlannedChecks:
+        """Lengthen watch intervals to fit `daily_share`, and select the checks that may start."""
+        update_stretches(self.connection, self.watch_interval, daily_share)
+        lists_and_alerts = read_due(
+            self.connection, watch_interval=None, count=self.count, daily_pages=self.daily_pages
+        )
         if pace.continues_at:  # All requests are suspended until that time.
             return PlannedChecks(outside_share=lists_and_alerts)
-        watches = self._select_watches(watch_share, stopped, lists_and_alerts)
+        watches = self._select_watches(daily_share, stopped, lists_and_alerts)
         return PlannedChecks(outside_share=lists_and_alerts, within_share=watches)
 
     def _plan_billed(self, pace: Pace, quota: Quota) -> Sequence[DueDomain]:
         """Select the checks that fit a provider's plan, and record shares and watchers' notices."""
         connection = self.connection
-        shares = update_plan_shares(connection, self.every, pace)
+        shares = update_plan_shares(connection, self.watch_interval, pace)
         selected: list[DueDomain] = []
         if not pace.continues_at:
-            stopped = read_stopped_due(connection, self.every, shares.attempts)
+            stopped = read_stopped_due(connection, self.watch_interval, shares.attempts)
             selection = CheckSelection(connection, shares, quota.days_left, self.daily_pages)
-            due_reader = partial(read_due, connection, self.every, self.count, self.daily_pages)
+            due_reader = partial(
+                read_due, connection, self.watch_interval, self.count, self.daily_pages
+            )
             selected = selection.choose(due_reader, stopped, self.depth)
 
         # These writes come last, because they may block finishing checks until the commit.
         record_attempts(connection, shares.attempts, selected)
         record_watch_costs(connection)
-        record_agreement_prompts(connection, self.every)
+        record_agreement_prompts(connection, self.watch_interval)
         return selected
 
-    def _fit_stopped(self, daily_share: float) -> list[DueDomain]:
-        """Continue or replace stopped checks without a provider. Each may use a day's share."""
-        stopped = read_stopped_due(self.connection, self.every)
+    def _plan_stopped_checks(self, daily_share: float) -> list[DueDomain]:
+        """Continue or replace the checks that stopped at a limit. Each may use a day's share."""
+        stopped = read_stopped_due(self.connection, self.watch_interval)
         if not stopped:
             return []
         sizes = read_sizes(self.connection, {check.domain.name for check in stopped})
@@ -117,7 +127,7 @@ class RoundPlanner:
         return list(selected.values())
 
     def _select_watches(
-        self, share: float, stopped: Sequence[DueDomain], already_chosen: Sequence[DueDomain]
+        self, daily_share: float, stopped: Sequence[DueDomain], already_chosen: Sequence[DueDomain]
     ) -> list[DueDomain]:
         """Return the watches' checks that may start now without exceeding the share."""
         chosen_domains = {check.domain for check in already_chosen}
@@ -125,7 +135,7 @@ class RoundPlanner:
         def read_candidates(skipped_users: Sequence[int] = ()) -> list[DueDomain]:
             due = read_due(
                 self.connection,
-                self.every,
+                self.watch_interval,
                 self.count,
                 self.daily_pages,
                 only_watches=True,
@@ -138,7 +148,8 @@ class RoundPlanner:
             record_deferred_users(self.connection, (), self.daily_pages)
             return []
 
-        debts = Debts(self.connection, share)
+        # A debt is what a user has requested ahead of their share.
+        debts = Debts(self.connection, daily_share)
         record_deferred_users(self.connection, debts.debtors, self.daily_pages)
         if debts.large_debtors:
             # Leave out users far over their share, so that other watchers get their domains.
@@ -148,7 +159,7 @@ class RoundPlanner:
 
 def read_due(
     connection: Connection,
-    every: timedelta | None,
+    watch_interval: timedelta | None,
     count: int,
     daily_pages: int | None,
     *,
@@ -158,9 +169,10 @@ def read_due(
 ) -> list[DueDomain]:
     """Return up to `count` due domains, each with the user to charge and the expected requests.
 
-    `skipped_users` (IDs) and `skipped_watches` (see `watch_key`) have to wait.
+    Without a `watch_interval`, only lists and alerts are due. `skipped_users` (IDs) and
+    `skipped_watches` (see `watch_key`) have to wait.
     """
-    # The keys of a JSON object are faster to search than an array.
+    # The watches are sent as the keys of a JSON object, which `?` searches faster than an array.
     skipped_json = json.dumps(dict.fromkeys(skipped_watches))
     is_not_skipped = t"""
         (user_id = ANY(CAST({list(skipped_users)} AS bigint[]))) IS NOT true
@@ -171,36 +183,38 @@ def read_due(
     due = t"""
         SELECT *,
             row_number() OVER (PARTITION BY user_id ORDER BY is_queued, due_at, domain) AS turn
-        FROM ({due_now_sql(every, only_watches=only_watches)}) due_now, LATERAL (
+        FROM ({due_now_sql(watch_interval, only_watches=only_watches)}) due_now, LATERAL (
             SELECT EXISTS (SELECT FROM fetches WHERE domain = due_now.domain AND state = 'active')
         ) active (is_queued)
         WHERE is_queued OR ({is_not_skipped})  -- A queued check is free, so it need not wait.
     """
-    # How many checks each user may start. The cost of a check is known only at its end, so a user
-    # with an allowance has at most `count` active checks.
-    capacity = t"""
+    # How many checks each user may start: one per page that is left of their daily allowance. The
+    # cost of a check is known only at its end, so they also have at most `count` active checks.
+    limit_by_user = t"""
         SELECT user_id,
             CASE WHEN CAST({daily_pages} AS bigint) IS NULL THEN {count} ELSE (
                 SELECT least({daily_pages} - used.pages, {count} - used.active)
                 FROM ({pages_used_sql(t"due.user_id", daily_pages)}) used
             ) END AS max_checks
         FROM due
-        WHERE turn = 1
+        WHERE turn = 1  -- One row per user.
     """
     # A domain with several watchers is charged to the one with the earliest turn.
-    charged = t"""
+    with_payer = t"""
         SELECT DISTINCT ON (domain) *
         FROM due
-        JOIN capacity USING (user_id)
+        JOIN limit_by_user USING (user_id)
         WHERE turn <= max_checks
         ORDER BY domain, turn, max_checks DESC, user_id
     """
-    previous_requests = t"(SELECT previous_requests FROM check_sizes WHERE domain = charged.domain)"
+    last_cost = t"(SELECT previous_requests FROM check_sizes WHERE domain = with_payer.domain)"
     checks_to_start = t"""
-        WITH due AS ({due}), capacity AS MATERIALIZED ({capacity}), charged AS ({charged})
+        WITH due AS ({due}),
+            limit_by_user AS MATERIALIZED ({limit_by_user}),
+            with_payer AS ({with_payer})
         SELECT domain, user_id,
-            CASE WHEN is_queued THEN 0 ELSE coalesce({previous_requests}, 1) END AS requests
-        FROM charged
+            CASE WHEN is_queued THEN 0 ELSE coalesce({last_cost}, 1) END AS requests
+        FROM with_payer
         ORDER BY turn, due_at, domain
         LIMIT {count}
     """
@@ -208,11 +222,11 @@ def read_due(
     return [DueDomain(DomainName(row.domain), row.user_id, CheckPlan(row.requests)) for row in rows]
 
 
-def due_now_sql(every: timedelta | None, *, only_watches: bool) -> Template:
+def due_now_sql(watch_interval: timedelta | None, *, only_watches: bool) -> Template:
     """Return a query with one row per user and domain that is due now."""
     return t"""
         SELECT user_id, domain, min(due_at) AS due_at
-        FROM ({due_times_sql(every)}) times
+        FROM ({due_times_sql(watch_interval)}) times
         WHERE due_at <= clock_timestamp()
             AND (is_watch OR NOT {only_watches})
             -- A domain whose check waits in another user's background queue and has not begun stays

@@ -12,7 +12,7 @@ from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.lists.rows import domains_of_list
 from ppcfetch.pool import Pool
 from ppcfetch.watches.budget.outlook import read_waiting_reasons
-from ppcfetch.watches.due import NextCheck, read_next_check
+from ppcfetch.watches.next_check import NextCheck, read_next_check
 from web.http.visitor import current_user, require_user, services, site
 
 NEVER = _("Not checked automatically.")

@@ -1,4 +1,4 @@
 """Which watches are late, why, and what helps.
 
-Start at `lateness`, then read `late_reasons`.
+Start at `lateness`, then read `late_reasons` and `notices`.
 """

@@ -22,7 +22,7 @@ from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.alarms import build_alarm_causes
 from ppcfetch.operations.idleness import skippable_alarms
 from ppcfetch.operations.plan import diagnose_plan
-from ppcfetch.watches.due import read_next_check
+from ppcfetch.watches.next_check import read_next_check
 from ppcfetch.watches.schedule import schedule
 from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client

@@ -7,7 +7,7 @@ from statistics import mean
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.watches.due import read_next_check
+from ppcfetch.watches.next_check import read_next_check
 from tests.contract.over_time.billed_rig import DAY, HOUR, RENEWAL, BilledSite
 from tests.contract.over_time.shops import Account
 

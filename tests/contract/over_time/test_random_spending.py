@@ -298,8 +298,10 @@ class Months:
             site.passes(HOUR)
             after = site.next_check(self.ben)
             is_late = after.at <= after.now and told.at <= told.now
-            assert after.held or after.is_under_way or not is_late, "a small watch stands still"
-            if after.held:
+            assert after.why_blocked or after.is_under_way or not is_late, (
+                "a small watch stands still"
+            )
+            if after.why_blocked:
                 self.judge_hold()
             self.judge_progress()
             if self.per_day and step == 1:
@@ -336,7 +338,7 @@ class Months:
         """Return whether a watcher's share and allowance would pay for another check today."""
         next_check, since = self.site.next_check(self.watchers[name]), self.site.now - DAY
         used = sum(bill[3] for bill in self.bills if bill[0] == name and bill[1] > since)
-        return not (next_check.held or next_check.is_stretched) and used < (
+        return not (next_check.why_blocked or next_check.is_stretched) and used < (
             self.per_day or self.plan / 150
         )
 

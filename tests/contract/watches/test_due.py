@@ -11,7 +11,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import Dead, Done
 from ppcfetch.watches.budget.share import stretch_factors
-from ppcfetch.watches.due import read_next_check
+from ppcfetch.watches.next_check import read_next_check
 from ppcfetch.watches.schedule import schedule
 from tests.support.fakes.redis import FakeRedis
 
