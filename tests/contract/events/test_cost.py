@@ -58,7 +58,7 @@ def test_the_last_moves_of_thousands_of_topics_cost_a_few_blocks_each(stale):
     add_moves(stale, CopyChangeKind.PRICE_CUT, SHARED, EACH)
     before = stale.scalar(_BLOCKS)
 
-    found = read_topic_events(stale, SHOP, EACH, with_unsettled=True)
+    found = read_topic_events(stale, SHOP, EACH, with_revisable=True)
 
     assert sorted(one.change.topic for one in found) == list(EACH)
     assert stale.scalar(_BLOCKS) - before < 20 * PRICES
