@@ -340,7 +340,7 @@ def _build_steps(
             last_day=max(event.day, step.last_day),
             is_doubted=event.is_doubted,
             has_start=True,
-            has_rough_start=event.has_rough_day,
+            has_rough_start=event.is_day_approximate,
         )
         previous_step = _step_before(event, phrases, period)
         if previous_step is None or previous_step.amount.currency != final_step.amount.currency:

@@ -46,8 +46,8 @@ class _Label:
 def offer_bars(offer: Offer, period: ReportPeriod) -> Iterator[ChartBar]:
     """Yield up to three bars: the offer's previous value, its current value, and an end marker."""
     start, end = _x(offer.first_day or date.min, period), _x(offer.last_day, period)
-    if offer.was_since:  # The day on which the previous value was first shown.
-        old_start = _x(offer.was_since, period)
+    if offer.old_first_day:  # The day on which the previous value was first shown.
+        old_start = _x(offer.old_first_day, period)
         old_width = max(0, start - old_start - _BAR_GAP)
         yield ChartBar(old_start, round(old_width, 1))
     is_fresh = offer.state in {OfferState.NEW, OfferState.CHANGED}
