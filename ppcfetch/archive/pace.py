@@ -140,7 +140,7 @@ class Pace:
     # The provider's quota.
     quota: Quota | None = None
     """The provider's quota, if these requests are billed."""
-    hold: QuotaPause | None = None
+    quota_pause: QuotaPause | None = None
     """Why the quota allows no requests at the moment, if that is the case."""
 
     def time_for(self, requests: int) -> timedelta:
@@ -159,16 +159,16 @@ class Pace:
     @property
     def advice(self) -> Advice | None:
         """What an operator can do, if a block or the provider makes work wait."""
-        if self.hold:
-            return _ADVICE_BY_PAUSE.get(self.hold)
+        if self.quota_pause:
+            return _ADVICE_BY_PAUSE.get(self.quota_pause)
         # A provider cannot download previews, so the advice for previews does not suggest one.
         return advice_for(self.block, of_previews=not self.provider_would_help)
 
     @property
     def sentence(self) -> str:
         """A user-facing explanation of why work is waiting or slow; empty if it is neither."""
-        if self.quota and self.hold:
-            return self.quota.explain(self.hold)
+        if self.quota and self.quota_pause:
+            return self.quota.explain(self.quota_pause)
 
         if self.continues_at and self.block:
             template = _(
@@ -236,7 +236,7 @@ def read_pace(
         quota = read_quota(connection)
 
     blocks: Mapping[str, BlockStatus] = {}
-    if limits.first_rest:
+    if limits.first_rest:  # Blocks apply only if a cooldown after a block is configured.
         blocks = read_block_statuses(connection, now, of_previews=request_kind.is_preview)
     statuses = [blocks.get(egress, BlockStatus()) for egress in limits.egresses]
 
@@ -258,11 +258,11 @@ def read_pace(
     wait = soonest.cooldown
     if daily_limit and not left_today:
         wait = max(wait, until_midnight)
-    hold = None
+    quota_pause = None
     if quota:
-        hold = quota.hold(is_automatic=is_automatic)
-        if hold:
-            wait = max(wait, quota.end_of(hold) - now)
+        quota_pause = quota.hold(is_automatic=is_automatic)
+        if quota_pause:
+            wait = max(wait, quota.end_of(quota_pause) - now)
 
     return Pace(
         per_second=per_second,
@@ -274,7 +274,7 @@ def read_pace(
         left_today=left_today,
         until_midnight=until_midnight,
         quota=quota,
-        hold=hold,
+        quota_pause=quota_pause,
         provider_would_help=not (request_kind.is_preview or limits.is_billed),
         outage=describe_outage(row.outage),
     )

@@ -153,6 +153,7 @@ def transcribe(
 
 
 def _idle_until_sigterm() -> None:
+    """Wait for SIGTERM, and then exit the process."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     click.echo(_DISABLED_MESSAGE, err=True)
     signal.pause()

@@ -12,6 +12,7 @@ import sys
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 
 import click
@@ -30,6 +31,18 @@ DEMO_LOGIN = "demo-login"
 DEMO_DOMAIN = DEMO_RIVALS[0]
 GRACE_SECONDS = 45.0
 """How long subprocesses get to stop before they are killed."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Preparation:
+    """The outcome of preparing the database."""
+
+    password: str | None = None
+    """The demo account's password, if the account has just been created."""
+    warning: str | None = None
+    """Why workers will run no checks and send nothing, such as a mismatched source of ads."""
+    is_closed: bool = False
+    """Whether the site is closed after a restore."""
 
 
 @click.command()
@@ -60,26 +73,26 @@ def up(
         stop_signals.append(signal.SIGHUP)
     on_signals(tuple(stop_signals), supervisor.stopping.set)
     stack = LocalStack(settings, supervisor, print_line=_print_line, ocr_lock=install_ocr)
-    password = warning = None
-    is_closed = False
+    prepared = _Preparation()
 
     def prepare() -> None:
-        nonlocal password, warning, is_closed
-        password, warning, is_closed = _prepare_database(settings, stack)
+        nonlocal prepared
+        prepared = _prepare_database(settings, stack)
 
     try:
         addresses = stack.start(before_workers=prepare)
-        is_demo = addresses.emulated and not warning
+        # If workers will run no checks, the demo cannot be used, even with an emulator.
+        is_demo = addresses.emulated and not prepared.warning
         stack.wait_until_ready()
         if not supervisor.stopping.is_set():
             if _makes_backups(settings, is_demo=is_demo):
                 stack.start_backups()
-            if is_closed:
+            if prepared.is_closed:
                 _print_closed(settings)
             else:
-                _print_welcome(settings, password, is_demo=is_demo, started_at=started_at)
-            if warning:
-                click.secho(f"{click.wrap_text(warning)}\n", bold=True)
+                _print_welcome(settings, prepared.password, is_demo=is_demo, started_at=started_at)
+            if prepared.warning:
+                click.secho(f"{click.wrap_text(prepared.warning)}\n", bold=True)
         # This blocks until a signal asks us to stop.
         supervisor.watch(_make_monitor(stack, addresses.database, settings))
         _print_line("\nStopping …")
@@ -90,6 +103,7 @@ def up(
 
 
 def _makes_backups(settings: Settings, *, is_demo: bool) -> bool:
+    # An interval of zero turns off automatic backups.
     return bool(settings.backup_overdue) and not is_demo
 
 
@@ -113,12 +127,8 @@ def _make_monitor(stack: LocalStack, database_url: str, settings: Settings) -> C
     return poll
 
 
-def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None, str | None, bool]:
-    """Prepare the database in a subprocess, and return `(password, warning, is_closed)`.
-
-    The password is None unless the demo account was just created. The warning says why workers will
-    run no checks and send nothing, for example that the source of ads does not match the database.
-    """
+def _prepare_database(settings: Settings, stack: LocalStack) -> _Preparation:
+    """Prepare the database in a subprocess."""
     login_file = settings.data_dir / DEMO_LOGIN
     existed = login_file.exists()
     output = stack.run_once("preparation", "ppcfetch.cli.preparation", is_shown=False)
@@ -129,8 +139,8 @@ def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None
     # The subprocess reports its result as one line of JSON among its other output.
     results = [json.loads(line) for line in output if line.startswith('{"warning"')]
     if not results:
-        return password, None, False
-    return password, results[0]["warning"], results[0]["is_closed"]
+        return _Preparation(password)
+    return _Preparation(password, results[0]["warning"], results[0]["is_closed"])
 
 
 def _print_closed(settings: Settings) -> None:

@@ -134,7 +134,11 @@ def read_search(connection: Connection, typed: str, user_id: int) -> NameSearch:
     waiting = [search for search in searches if search.state is SearchState.WAITING]
     failed = [search for search in searches if search.state is SearchState.FAILED]
     # The merged search is waiting if any spelling is, and otherwise has failed if any has.
-    decisive = [*waiting, *failed, exact][0]
+    decisive = exact
+    if waiting:
+        decisive = waiting[0]
+    elif failed:
+        decisive = failed[0]
     results = [search.answer for search in searches if search.answer]
     is_fresh = all(search.is_fresh for search in searches)
     merged = _merge_results(exact.text, results) if results else None

@@ -25,6 +25,7 @@ from ppcfetch.operations.jobs import describe_kind
 from ppcfetch.operations.worker_liveness import process_label
 from ppcfetch.pool import Pool
 
+_CRASH_FREE_FACTOR = 3
 _MIN_CRASH_FREE_LEASES = 20
 """The shortest crash-free period, in lease durations. A death is only recorded when the next worker
 starts, which Kubernetes may delay by five minutes."""
@@ -66,7 +67,10 @@ def _read_crashing_pools(connection: Connection, min_crash_free: timedelta) -> S
     started_after_a_death = t"earlier_death <= started_at"
     crash_free_period = t"""
         least(
-            greatest(3 * (died_at - started_at), CAST({min_crash_free} AS interval)),
+            greatest(
+                {_CRASH_FREE_FACTOR:literal} * (died_at - started_at),
+                CAST({min_crash_free} AS interval)
+            ),
             interval '1 hour'
         )
     """
@@ -83,25 +87,27 @@ def _read_crashing_pools(connection: Connection, min_crash_free: timedelta) -> S
 
 
 def _read_recovered_jobs(connection: Connection, min_crash_free: timedelta) -> Sequence[Row[Any]]:
-    """Return one row per job that was recovered in the last hour, by falling count (`times`)."""
+    """Return one row per job that was recovered in the last hour, most often recovered first."""
     pools = [str(pool) for pool in Pool]
     crash_free_period = t"""
         greatest(
-            3 * (last_at - first_at) / greatest(times - 1, 1), CAST({min_crash_free} AS interval)
+            {_CRASH_FREE_FACTOR:literal} * (last_at - first_at) / greatest(recovery_count - 1, 1),
+            CAST({min_crash_free} AS interval)
         )
     """
     recovered_jobs_query = t"""
-        SELECT id, kind, subject, times,
+        SELECT id, kind, subject, recovery_count,
+            -- The job has not ended, and its crash-free period is not yet over.
             state IN ('queued', 'running') AND now() - last_at < {crash_free_period} AS is_current
         FROM (
-            SELECT job_id AS id, count(*) AS times, min(recovered_at) AS first_at,
+            SELECT job_id AS id, count(*) AS recovery_count, min(recovered_at) AS first_at,
                 max(recovered_at) AS last_at
             FROM recoveries
             WHERE pool = ANY(CAST({pools} AS text[])) AND recovered_at > now() - interval '1 hour'
             GROUP BY job_id
         ) recovered
         JOIN jobs USING (id)
-        ORDER BY times DESC, id
+        ORDER BY recovery_count DESC, id
     """
     return run_sql(connection, recovered_jobs_query).all()
 
@@ -115,7 +121,7 @@ def _describe_deaths(pool: Row[Any]) -> str:
 
 
 def _is_looping(job: Row[Any]) -> bool:
-    return bool(job.is_current and job.times >= _MIN_LOOP_RECOVERIES)
+    return bool(job.is_current and job.recovery_count >= _MIN_LOOP_RECOVERIES)
 
 
 def _find_suspect(jobs: Sequence[Row[Any]]) -> Row[Any] | None:
@@ -128,9 +134,9 @@ def _find_suspect(jobs: Sequence[Row[Any]]) -> Row[Any] | None:
         return None
     leader, *others = jobs
     if not _is_looping(leader):
-        # Two recoveries against one prove nothing: the harmless jobs may have been taken first.
+        # A job that leads by two recoveries to one may be harmless, and have been taken over first.
         return None
-    if any(job.times >= leader.times for job in others):
+    if any(job.recovery_count >= leader.recovery_count for job in others):
         return None  # A crash interrupts all jobs of a worker, so a tie proves nothing either.
     return leader
 
@@ -138,6 +144,6 @@ def _find_suspect(jobs: Sequence[Row[Any]]) -> Row[Any] | None:
 def _describe_suspect(job: Row[Any]) -> str:
     return (
         f"job {job.id} ({describe_kind(job.kind)} {job.subject}) has lost its worker"
-        f" {job.times:,} times within an hour, more often than any other; if that count keeps"
-        f" rising in ppcfetch status, stop the job: ppcfetch cancel {job.id}"
+        f" {job.recovery_count:,} times within an hour, more often than any other; if that count"
+        f" keeps rising in ppcfetch status, stop the job: ppcfetch cancel {job.id}"
     )

@@ -127,7 +127,7 @@ def _delay_concern(pace: Pace) -> OperatorConcern:
 
     For a provider's search quota, the advice is the same as in `ppcfetch doctor`.
     """
-    if pace.quota and pace.hold:  # The provider's quota allows no requests at the moment.
+    if pace.quota and pace.quota_pause:
         advice = diagnose_plan(pace.quota).advice
         return OperatorConcern(pace.sentence, _("What to do: {}.").format(advice))
     if pace.advice:  # A block or the provider makes work wait, and the operator can help.

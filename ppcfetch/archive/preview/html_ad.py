@@ -4,6 +4,7 @@ The attribute `data-asoch-targets` gives each clickable element's roles, such as
 """
 
 import re
+from collections.abc import Iterator
 from html import unescape
 from itertools import islice
 from urllib.parse import unquote
@@ -13,10 +14,11 @@ from ppcfetch.archive.preview.display_ad import poster_url
 from ppcfetch.archive.preview.hosts import is_picture
 from ppcfetch.archive.preview.sanitising import clean_ad_text, web_link
 
+# These limits bound the work that a huge or malformed page can cause.
 MAX_ELEMENTS = 200
 MAX_ELEMENT_LENGTH = 4_000
 
-_ELEMENT_PATTERN = re.compile(r"<(a|div|span)\s([^<>]*+)>")
+_ELEMENT_PATTERN = re.compile(r"<(?P<name>a|div|span)\s(?P<attributes>[^<>]*+)>")
 _TARGETS_PATTERN = re.compile(r'\bdata-asoch-targets="([^"]*+)"')
 _META_PATTERN = re.compile(r"<meta\s[^<>]*+>")
 _BREAK_PATTERN = re.compile(r"<(?:br|/div|/p)\b[^<>]*+>")
@@ -78,7 +80,11 @@ def _find_video_id(html: str) -> str | None:
 def _find_picture_url(html: str) -> str | None:
     """Return the picture marked as the main one, or else the first, which may be just a logo."""
     main = _MAIN_PICTURE_PATTERN.search(html)
-    match = (main and _PICTURE_PATTERN.search(html, main.end())) or _PICTURE_PATTERN.search(html)
+    match = None
+    if main:
+        match = _PICTURE_PATTERN.search(html, main.end())
+    if not match:
+        match = _PICTURE_PATTERN.search(html)
     if not match:
         return None
     url = re.sub("^//", "https://", unescape(match[0][:MAX_ELEMENT_LENGTH]).rstrip("\"'"))
@@ -88,17 +94,19 @@ def _find_picture_url(html: str) -> str | None:
 def _texts_by_role(html: str) -> dict[str, str]:
     """Return the first non-empty text for each role, since layouts may repeat a role."""
     texts: dict[str, str] = {}
-    elements = (
-        (tag, match)
-        for tag in _ELEMENT_PATTERN.finditer(html)
-        if (match := _TARGETS_PATTERN.search(tag[2]))
-    )
-    for tag, roles in islice(elements, MAX_ELEMENTS):
-        end = html.find(f"</{tag[1]}>", tag.end(), tag.end() + MAX_ELEMENT_LENGTH)
+    for tag, roles in islice(_tags_with_roles(html), MAX_ELEMENTS):
+        end = html.find(f"</{tag['name']}>", tag.end(), tag.end() + MAX_ELEMENT_LENGTH)
         inner_html = html[tag.end() : end] if end > 0 else ""
         without_tags = _TAG_PATTERN.sub("", _BREAK_PATTERN.sub(" ", inner_html))
         text = clean_ad_text(unescape(without_tags))
         if text:
-            for role in roles[1].split(","):
+            for role in roles:
                 texts.setdefault(role, text)
     return texts
+
+
+def _tags_with_roles(html: str) -> Iterator[tuple[re.Match[str], list[str]]]:
+    for tag in _ELEMENT_PATTERN.finditer(html):
+        targets = _TARGETS_PATTERN.search(tag["attributes"])
+        if targets:
+            yield tag, targets[1].split(",")

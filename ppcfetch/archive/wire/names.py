@@ -3,6 +3,8 @@
 A profile describes the advertiser with a given ID. Suggestions are the advertisers and domains
 whose names contain a search text. The private structs give names to the numbered keys of the
 archive's JSON. The paid providers' parsers reuse the validation helpers at the end.
+
+The shared decoders count oddities in an `Anomalies` object. Here those counts are discarded.
 """
 
 import re
@@ -142,12 +144,14 @@ def build_suggestions(
         for account in accounts
         if ADVERTISER_ID_PATTERN.fullmatch(account.advertiser_id)
     }
-    if not advertisers and (accounts or not sites):
+    is_empty = not accounts and not sites
+    has_only_malformed_ids = bool(accounts) and not advertisers
+    if is_empty or has_only_malformed_ids:
         raise ArchiveUnreadable("the archive's suggestions cannot be read", field="1[0]")
     return Suggestions(
         tuple(advertisers.values()),
         tuple(dict.fromkeys(_valid_domains(sites))),
-        truncated=limit in {len(accounts), len(sites)},
+        truncated=len(accounts) == limit or len(sites) == limit,
     )
 
 
@@ -169,7 +173,9 @@ def suggested_advertiser(
 
 
 def _parse_account(account: _Account) -> SuggestedAdvertiser:
-    ad_range = (account.size.ads if account.size else None) or _Range()
+    ad_range = _Range()
+    if account.size and account.size.ads:
+        ad_range = account.size.ads
     return suggested_advertiser(
         account.id, account.name, account.country, (ad_range.lower, ad_range.upper)
     )

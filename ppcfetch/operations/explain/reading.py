@@ -232,7 +232,7 @@ def _waits_for_requests(job: JobView, *, needs_permit: bool) -> bool:
 
 def _budget_reason(pace: Pace) -> Reason | None:
     """Return why the provider's plan or the daily budget allows no request; None if both do."""
-    if pace.quota and pace.hold:  # `hold` is why the provider's quota allows no request now.
+    if pace.quota and pace.quota_pause:
         diagnosis = diagnose_plan(pace.quota, is_automatic=False)
         return Reason(diagnosis.found, diagnosis.advice)
     if pace.per_day and not pace.left_today:

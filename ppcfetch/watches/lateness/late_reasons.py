@@ -356,7 +356,7 @@ def _why_nothing_runs(connection: Connection, site: _SiteStatus) -> _Reason | No
     if not site.has_worker:
         return _Reason(_("No worker is running."))
     if pace.continues_at:
-        is_share = pace.hold is QuotaPause.SHARE_USED
+        is_share = pace.quota_pause is QuotaPause.SHARE_USED
         return _Reason(pace.sentence, needs_fix=not is_share, is_limit=is_share)
     if site.has_fault:
         return _Reason(_("Checks are held up by a fault of this site."))

@@ -20,10 +20,10 @@ _NEAR_RENEWAL_DAYS = 4
 def why_checks_stopped(connection: Connection, *, is_automatic: bool = True) -> str:
     """Return a sentence about a refused key, a used-up plan or a block, or an empty string."""
     pace = read_pace(connection, is_automatic=is_automatic)
-    # `pace.block` is a refusal by the archive; `pace.hold` is why a paid plan allows no search.
+    # `pace.block` is a refusal by the archive.
     is_near_renewal = pace.quota is not None and pace.quota.days_left <= _NEAR_RENEWAL_DAYS
-    is_planned = pace.hold is QuotaPause.SHARE_USED and is_near_renewal
-    if pace.block or (pace.hold in _LASTING_HOLDS and not is_planned):
+    is_planned = pace.quota_pause is QuotaPause.SHARE_USED and is_near_renewal
+    if pace.block or (pace.quota_pause in _LASTING_HOLDS and not is_planned):
         return pace.sentence
     return ""
 
@@ -60,7 +60,9 @@ def read_stoppages(
     if with_mail and faults.mail_failing_since:
         template = _("Your e-mail notifications have not been sent since {}: mail is not working.")
         sentences.append(template.format(format_moment(faults.mail_failing_since)))
-    elif reason and read_pace(connection, is_automatic=follows).hold is QuotaPause.SHARE_USED:
+    elif (
+        reason and read_pace(connection, is_automatic=follows).quota_pause is QuotaPause.SHARE_USED
+    ):
         return [*sentences, _("Fewer watches or a larger plan would help.")]
     if sentences:
         sentences.append(who_can_fix(connection, user_id))
