@@ -52,6 +52,7 @@ def read_remaining_cost(
         return None
     price = read_price(connection, check.domain.name, CheckDepth(), check)
     allowance = read_allowance(connection, quota, user_id, per_day)
+    # Searches beyond the default ceiling count against a further, monthly allowance.
     left_below_default_ceiling = price.default_ceiling - job.searches
     return RemainingCost(
         price,
@@ -75,9 +76,9 @@ def agree_to_pay(
     Only an agreement that `is_revocable` is listed under `confirmed_by`. That list then starts
     anew. Nothing changes if the check has no job, so that `job_id` is None.
     """
-    task = t"task"
-    if is_revocable:
-        task = t"(task || jsonb_build_object('confirmed_by', jsonb_build_array()))"
+    new_task = t"task"
+    if is_revocable:  # Start an empty list, to which `add_agreement` then appends the user.
+        new_task = t"(task || jsonb_build_object('confirmed_by', jsonb_build_array()))"
     # Lift any limit to one page, but remember it, to be restored if the payer withdraws.
     old_limit = t"jsonb_strip_nulls(jsonb_build_object('was_newest_page', task -> 'newest_page'))"
     set_payer = t"""
@@ -86,7 +87,7 @@ def agree_to_pay(
             error = NULL,
             wait_reason = NULL,
             max_searches = coalesce(jobs.searches + CAST({searches} AS bigint), max_searches),
-            task = ({task} - 'newest_page') || {old_limit}
+            task = ({new_task} - 'newest_page') || {old_limit}
         WHERE id = {job_id}
     """
     run_sql(connection, set_payer)

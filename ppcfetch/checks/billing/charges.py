@@ -52,6 +52,12 @@ def _billed_charges_sql(user_id: int | Template) -> Template:
         FROM spending
         WHERE spending.user_id = {user_id} AND sent_at BETWEEN now() - interval '1 day' AND now()
     """
+    # A check counts for the user who requested it, unless somebody has taken it over.
+    responsible_user = t"""CASE job.payer
+        WHEN 'command' THEN NULL
+        WHEN CAST(promoted_by AS text) THEN promoted_by
+        ELSE asked_by
+    END"""
     active_checks = t"""
         SELECT asked_at AS charged_at, true AS is_active, 0 AS pages,
             -- A continued check inherits its earlier searches, so its state is tested too.
@@ -65,14 +71,10 @@ def _billed_charges_sql(user_id: int | Template) -> Template:
         ) checks, LATERAL (
             SELECT payer, searches, state FROM jobs WHERE jobs.id = checks.job_id OFFSET 0
         ) job
-        -- A check counts for the user who requested it, unless somebody has taken it over.
-        WHERE CASE job.payer
-            WHEN 'command' THEN NULL
-            WHEN CAST(promoted_by AS text) THEN promoted_by
-            ELSE asked_by
-        END = {user_id}
+        WHERE {responsible_user} = {user_id}
     """
-    # Searches by advertiser name, country or platform that have not begun.
+    # Searches that have not begun: by advertiser name, which are queued as `suggestions:7`, and by
+    # country or platform, which are queued as `previews:7`.
     waiting_searches = t"""
         SELECT created_at AS charged_at, false AS is_active, 0 AS pages, true AS reserves_page
         FROM jobs
@@ -90,7 +92,7 @@ def _own_checks_sql(user_id: int | Template, per_day: int | None) -> Template:
     """Return a query of the checks that a user requested in the last day, or still pays for."""
     # `least` ignores nulls: a check without a handover has no `handover_page`, and only a look-up
     # has a cap.
-    paid_pages = t"least(own.pages, handover_page) - coalesce(spared_pages, 0)"
+    paid_pages = t"least(own.pages, handover_page) - coalesce(resume_page, 0)"
     cap = t"CASE WHEN reason = 'person' THEN {_look_up_cap_sql(per_day)} END"
     return t"""
         SELECT asked_at AS charged_at,
@@ -98,9 +100,10 @@ def _own_checks_sql(user_id: int | Template, per_day: int | None) -> Template:
             least({paid_pages}, {cap}) AS pages
         FROM fetches AS own
         LEFT JOIN LATERAL (
-            -- Others pay for the first `spared_pages`, and for the pages after `handover_page`.
+            -- Others pay for the pages before the user resumed the check, and for those after the
+            -- user handed it over. Each is null if that has not happened.
             SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS handover_page,
-                CAST(task -> 'resumed' ->> 'pages' AS bigint) AS spared_pages
+                CAST(task -> 'resumed' ->> 'pages' AS bigint) AS resume_page
             FROM jobs WHERE jobs.id = own.job_id OFFSET 0
         ) split ON true
         WHERE asked_by = {user_id}
@@ -130,10 +133,12 @@ def _shared_checks_sql(user_id: int | Template, per_day: int | None) -> Template
     """Return a query of the checks that a user has promoted, or partly paid, in the last day."""
     cap = _look_up_cap_sql(per_day)
 
+    # The user has taken the check over, and pays for the pages since then.
     has_taken_over = t"task -> 'handover' ->> 'to' = CAST(promoted_by AS text)"
     pages_since_handover = t"greatest(pages - CAST(task -> 'handover' ->> 'pages' AS bigint), 1)"
 
-    # The user paid until the check was continued as a scheduled check.
+    # The user paid until the check was continued as a watcher's scheduled check. That renewed
+    # `asked_at`, so the old charge, dated by `promoted_at`, is the earlier of the two.
     paid_until_resumed = t"(promoted_at < asked_at AND task -> 'resumed' ->> 'charge' IS NOT NULL)"
     pages_until_resumed = t"CAST(task -> 'resumed' ->> 'charge' AS bigint)"
     cap_if_look_up = t"CASE WHEN task -> 'resumed' ->> 'was_look_up' = 'true' THEN {cap} END"

@@ -57,7 +57,7 @@ class DomainSize:
     # What checks that did not get to their end have shown.
     insufficient_pages: int = 0
     """The most pages after which a check has recently stopped, with no complete check since."""
-    unfinished_ads: int = 0
+    ads_without_complete_check: int = 0
     """The stored ads of a domain without a complete check, however its checks have ended."""
     partly_read_ads: int = 0
     """The stored ads of a *partly read* domain, whose checks have all stopped before their end."""
@@ -77,10 +77,11 @@ class DomainSize:
         return self.checked_at is None and self.partly_read_ads > 0
 
     @property
-    def _can_settle_size(self) -> bool:
+    def _is_time_to_test_cut(self) -> bool:
         """Whether a full check would now show if the first listing was cut or whole.
 
-        A fault of the archive may last for a day, so only the first full check after that can tell.
+        A listing that ends after 200 of "200 to 300" ads may have been cut by a fault. A fault may
+        last for a day, so only the first full check after that can tell.
         """
         if self.may_be_cut_since is None or self.fully_checked_at is None:
             return False
@@ -89,11 +90,10 @@ class DomainSize:
 
     def plan_check(self, depth: CheckDepth) -> tuple[CheckKind, datetime | None]:
         """Return whether the next check is full or short, and how far back a short one reads."""
-        # True if the caller has passed the depth that avoids full checks, to save searches.
-        is_full_ruled_out = depth == depth.without_full_checks
+        is_full_ruled_out = depth.avoids_full_checks
         if self.missing_ads_since and is_full_ruled_out:
             return CheckKind.SHORT, self.missing_ads_since  # Look for the missing ads again.
-        if depth.settles_size and self._can_settle_size and not is_full_ruled_out:
+        if depth.settles_size and self._is_time_to_test_cut and not is_full_ruled_out:
             return CheckKind.FULL, None
 
         mark = self.high_water_mark
@@ -115,7 +115,7 @@ def read_sizes(connection: Connection, domains: Collection[str]) -> Mapping[str,
             complete.*, gap.*, partly_read.*, stopped.*,
             (
                 SELECT ads FROM domains WHERE domain = asked.domain AND checked_at IS NULL
-            ) AS unfinished_ads
+            ) AS ads_without_complete_check
         FROM unnest(CAST({list(domains)} AS text[])) AS asked (domain)
         LEFT JOIN LATERAL ({_COMPLETE_CHECKS_SQL}) complete ON true
         LEFT JOIN LATERAL ({_ADS_IN_GAP_SQL}) gap ON true
@@ -171,6 +171,12 @@ _PARTLY_READ_SQL = t"""
     OFFSET 0
 """
 
+# The archive announces fewer ads than at the check `tried`, as 700-800 after 800-900. It is null if
+# either total is unknown.
+_TOTAL_HAS_FALLEN_SQL = t"""(
+    tried.total_lower >= domains.total_upper AND tried.total_upper > domains.total_upper
+)"""
+
 _INSUFFICIENT_PAGES_SQL = t"""
     SELECT max(tried.pages) AS insufficient_pages
     FROM domains
@@ -184,7 +190,5 @@ _INSUFFICIENT_PAGES_SQL = t"""
         -- With a mark, the next check can be short. Only another short check predicts its length,
         -- and only if the archive listed the ads in order.
         AND (domains.mark IS NULL OR (tried.until IS NOT NULL AND tried.in_order))
-        -- Skip the check if the archive's total has fallen since, as from 800-900 ads to 700-800.
-        AND (tried.total_lower >= domains.total_upper AND tried.total_upper > domains.total_upper)
-            IS NOT true
+        AND {_TOTAL_HAS_FALLEN_SQL} IS NOT true
 """

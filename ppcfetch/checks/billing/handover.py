@@ -57,7 +57,7 @@ def unable_to_take_over(
     connection: Connection, check: SharedCheck, leaving: Collection[str]
 ) -> list[str]:
     """Return the remaining requesters that could be charged next, but have no pages left."""
-    if check.charged == COMMAND:  # `hand_over` charges nobody for an import or a command.
+    if check.page_account == COMMAND:  # `hand_over` charges nobody for an import or a command.
         return []
     unable = []
     for requester in check.without(leaving).successors():
@@ -70,7 +70,7 @@ def unable_to_take_over(
 def hand_over(connection: Connection, check: SharedCheck) -> None:
     """Charge a successor for the rest of a locked check, if the charged user has withdrawn."""
     successors = check.successors()
-    if not successors or check.charged == COMMAND:
+    if not successors or check.page_account == COMMAND:
         return
     successor = successors[0]
     account = account_of(successor)
@@ -112,8 +112,9 @@ def charge_remaining_pages(connection: Connection, check_id: int, user_id: int |
 
     name_successor = t"""
         WITH removed_visitor AS (
-            -- `promoted_from` shows that the user in `promoted_by` has merely opened the domain's
-            -- page. Once replaced, that user would look like a real requester, so remove them.
+            -- A user who has merely opened the domain's page is in `followers`, like a requester.
+            -- Only `promoted_by` and `promoted_from` mark them as a visitor who never pays. Those
+            -- columns are overwritten below, so the visitor has to leave `followers`.
             DELETE FROM followers USING fetches
             WHERE fetches.id = {check_id} AND followers.fetch_id = {check_id}
                 AND followers.user_id = fetches.promoted_by AND fetches.promoted_from IS NOT NULL
@@ -128,18 +129,18 @@ def charge_remaining_pages(connection: Connection, check_id: int, user_id: int |
 
 def _record_handover(connection: Connection, check_id: int, account: str) -> bool:
     """Write the task's `handover`; return whether the check is now divided into two charges."""
+    # A check that returns to the user who started it counts as if they had never withdrawn. After a
+    # day that charge has expired, so the rest needs a new one.
+    returns_to_starter = t"""
+        CAST(fetches.asked_by AS text) = {account} AND fetches.asked_at > now() - interval '1 day'
+    """
+    # A second handover keeps the page of the first.
+    page = t"coalesce(task -> 'handover' -> 'pages', to_jsonb(fetches.pages))"
+    handover = t"jsonb_build_object('pages', {page}, 'to', CAST({account} AS text))"
     update_task = t"""
         UPDATE jobs SET task = CASE
-            -- A check that returns to the user who started it counts as if they had never
-            -- withdrawn. After a day that charge has expired, so the rest needs a new one.
-            WHEN CAST(fetches.asked_by AS text) = {account}
-                AND fetches.asked_at > now() - interval '1 day'
-            THEN task - 'handover'
-            ELSE task || jsonb_build_object('handover', jsonb_build_object(
-                -- A second handover keeps the page of the first.
-                'pages', coalesce(task -> 'handover' -> 'pages', to_jsonb(fetches.pages)),
-                'to', CAST({account} AS text)
-            ))
+            WHEN {returns_to_starter} THEN task - 'handover'
+            ELSE task || jsonb_build_object('handover', {handover})
         END
         FROM fetches
         WHERE fetches.id = {check_id} AND jobs.id = fetches.job_id
@@ -148,7 +149,7 @@ def _record_handover(connection: Connection, check_id: int, account: str) -> boo
     return bool(run_sql(connection, update_task).scalar())
 
 
-def close_charge(connection: Connection, check_id: int, watcher_id: int) -> None:
+def record_resumption(connection: Connection, check_id: int, watcher_id: int) -> None:
     """Record a resumption: the pages read so far stay with the user who paid last.
 
     Call this before the watcher replaces that user in `asked_by`.
@@ -158,12 +159,13 @@ def close_charge(connection: Connection, check_id: int, watcher_id: int) -> None
         asked_by = {watcher_id} AND reason <> 'person' AND NOT task ? 'handover'
         AND asked_at > now() - interval '1 day'
     )"""
-    record_resumption = t"""
+    update_check_and_job = t"""
         WITH stopped_check AS (
+            -- The check with any earlier division of its pages. Without a row, nothing changes.
             SELECT job_id, fetches.pages, reason, asked_by, asked_at, promoted_by, promoted_at,
                 (task -> 'handover' ->> 'to' = CAST(promoted_by AS text)) IS true AS has_successor,
                 CAST(task -> 'handover' ->> 'pages' AS bigint) AS handover_page,
-                coalesce(CAST(task -> 'resumed' ->> 'pages' AS bigint), 0) AS spared_pages
+                coalesce(CAST(task -> 'resumed' ->> 'pages' AS bigint), 0) AS resume_page
             FROM fetches
             JOIN jobs ON jobs.id = fetches.job_id
             WHERE fetches.id = {check_id}
@@ -176,13 +178,15 @@ def close_charge(connection: Connection, check_id: int, watcher_id: int) -> None
             FROM stopped_check
             WHERE has_successor AND pages > 0
             UNION ALL
-            -- Otherwise the requester has, up to any handover. `least` ignores a null.
+            -- Otherwise the user who started the check has. They pay for all pages, or for those up
+            -- to any handover (`least` ignores a null), less those that they were spared.
             SELECT asked_by AS user_id, asked_at AS charged_at,
-                least(pages, handover_page) - spared_pages AS charge,
+                least(pages, handover_page) - resume_page AS charge,
                 reason = 'person' AS was_look_up
             FROM stopped_check
             WHERE NOT has_successor AND pages > 0 AND asked_by IS NOT NULL
         ), updated_job AS (
+            -- The watcher is spared the pages so far, even if no user has paid for them.
             UPDATE jobs
             SET task = (task - 'handover') || jsonb_build_object('resumed', jsonb_build_object(
                 'pages', stopped_check.pages,
@@ -199,4 +203,4 @@ def close_charge(connection: Connection, check_id: int, watcher_id: int) -> None
         FROM last_charge
         WHERE fetches.id = {check_id}
     """
-    run_sql(connection, record_resumption)
+    run_sql(connection, update_check_and_job)

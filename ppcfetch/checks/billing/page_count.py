@@ -51,7 +51,7 @@ def new_check_pages(size: DomainSize, kind: CheckKind) -> int:
         return _short_check_pages(size)
     if size.is_unknown:
         return 1
-    return full_check_pages(max(size.expected_ads, size.unfinished_ads))
+    return full_check_pages(max(size.expected_ads, size.ads_without_complete_check))
 
 
 def _short_check_pages(size: DomainSize) -> int:

@@ -39,12 +39,16 @@ from ppcfetch.infrastructure.database.sql import run_sql
 
 @dataclass(frozen=True, slots=True)
 class Extension:
-    """How much more a stopped check may read when it is continued. None sets no limit."""
+    """How much more a stopped check may read when it is continued."""
 
     searches: int | None = None
     """The limit that applies if a provider bills the requests."""
     pages: int | None = None
     """The limit that applies if requests are free."""
+
+
+_NO_OWN_LIMIT = Extension()
+"""The check may go on, and the request sets no limit for it."""
 
 
 def bill_start(
@@ -59,7 +63,7 @@ def bill_start(
 def bill_joining(
     connection: Connection, request: CheckRequest, check: Check, *, has_joined: bool
 ) -> bool:
-    """Return whether a request may join an active check, and record what the user agrees to.
+    """Record what a user agrees to by joining an active check; return False if they may not join.
 
     An explicit request needs the lock on the check's job. `has_joined` says whether the user is
     already among the check's requesters.
@@ -67,9 +71,11 @@ def bill_joining(
     """
     if request.is_explicit:
         quota = read_quota(connection)
-        if quota and not _join_billed(connection, quota, request, check, has_joined=has_joined):
-            return False
-        if not quota and request.read_all is not ReadAll.NO:
+        if quota:  # A provider bills the searches.
+            may_join = _join_billed(connection, quota, request, check, has_joined=has_joined)
+            if not may_join:
+                return False
+        elif request.read_all is not ReadAll.NO:
             add_agreement(connection, check.job_id, request.asked_by)
     record_allowance(connection, [check.id], request.limits.pages_per_day)
     return True
@@ -78,7 +84,7 @@ def bill_joining(
 def _join_billed(
     connection: Connection, quota: Quota, request: CheckRequest, check: Check, *, has_joined: bool
 ) -> bool:
-    """Return whether a user may join a check whose searches are billed."""
+    """Like `bill_joining`, for a check whose searches are billed."""
     cost = read_remaining_cost(
         connection, quota, check, user_id=request.asked_by, per_day=request.limits.pages_per_day
     )
@@ -100,7 +106,7 @@ def _take_over(
     has_joined: bool,
 ) -> bool:
     """Make the user the payer of an active check; return False if they cannot or will not pay."""
-    price = cost.price
+    price, user_id = cost.price, request.asked_by
     accepted_ceiling = request.accepted_ceiling
     if accepted_ceiling is None and request.read_all is ReadAll.YES:
         accepted_ceiling = price.ceiling
@@ -114,16 +120,15 @@ def _take_over(
         return False
 
     if is_program and not has_accepted:
-        # A program that has accepted no cost pays, but cannot raise the ceiling.
-        agree_to_pay(connection, check.job_id, request.asked_by, searches=None, is_revocable=False)
+        # A program cannot be shown the price. So it pays, but within the check's old ceiling.
+        agree_to_pay(connection, check.job_id, user_id, searches=None, is_revocable=False)
         return True
     if price.needs_agreement and not has_accepted:
-        return False
+        return False  # The user has to see the price first.
 
+    # Only an agreement to a high price is recorded as one that the user can revoke with Stop.
     searches = price.ceiling_for(accepted_ceiling)
-    agree_to_pay(
-        connection, check.job_id, request.asked_by, searches, is_revocable=price.needs_agreement
-    )
+    agree_to_pay(connection, check.job_id, user_id, searches, is_revocable=price.needs_agreement)
     return True
 
 
@@ -139,25 +144,35 @@ def grant_extension(
         return None
     if request.read_all is ReadAll.IF_FREE and quota is not None:
         return None
-    user_id, per_day = request.asked_by, request.limits.pages_per_day
-    refusal = limit_reached(connection, user_id, request.limits.at_once, pages_per_day=None)
+    limits = request.limits
+    refusal = limit_reached(connection, request.asked_by, limits.at_once, pages_per_day=None)
     if refusal:
         raise refusal
-
     if quota is None:
-        require_allowance(connection, user_id, per_day)
-        if stopped.reason is CheckReason.PERSON and stopped.asked_by == user_id:
-            # No limit is needed. However long it gets, a check that the user has started counts
-            # as at most a quarter of their allowance; see `charges`.
-            return Extension()
-        pages_left = checks_left(connection, user_id, per_day)
-        if pages_left is None:
-            return Extension()
-        return Extension(pages=max(pages_left, 1))
+        return _extension_in_pages(connection, request, stopped)
+    return _extension_in_searches(connection, quota, request, stopped)
 
+
+def _extension_in_pages(connection: Connection, request: CheckRequest, stopped: Check) -> Extension:
+    user_id, per_day = request.asked_by, request.limits.pages_per_day
+    require_allowance(connection, user_id, per_day)
+    if stopped.reason is CheckReason.PERSON and stopped.asked_by == user_id:
+        # However long it gets, a check that the user has started counts as at most a quarter of
+        # their allowance; see `charges`.
+        return _NO_OWN_LIMIT
+    pages_left = checks_left(connection, user_id, per_day)  # It counts checks of one page.
+    if pages_left is None:
+        return _NO_OWN_LIMIT
+    return Extension(pages=max(pages_left, 1))
+
+
+def _extension_in_searches(
+    connection: Connection, quota: Quota, request: CheckRequest, stopped: Check
+) -> Extension:
+    user_id, per_day = request.asked_by, request.limits.pages_per_day
     cost = read_remaining_cost(connection, quota, stopped, user_id=user_id, per_day=per_day)
-    if cost is None:
-        return Extension()
+    if cost is None:  # The check's job has been deleted.
+        return _NO_OWN_LIMIT
     if cost.allowance == 0:
         raise _allowance_error(connection, request, 0)
     accepted_ceiling = request.accepted_ceiling or cost.price.ceiling

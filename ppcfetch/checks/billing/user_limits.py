@@ -39,7 +39,7 @@ class BudgetUsed(NotAllowedNow):
 def pages_read(connection: Connection, user_id: int, per_day: int | None = None) -> int:
     """Return how many pages of the last 24 hours count against an allowance of `per_day`.
 
-    Without `per_day`, every look-up counts in full.
+    A check that the user has started counts as at most a quarter of `per_day`, if that is given.
     """
     query = t"""
         SELECT CAST(coalesce(sum(pages), 0) AS bigint)

@@ -91,7 +91,7 @@ class CheckTask:
     is_unconfirmed: bool = False
     """Whether it is the domain's first check, and nobody has chosen to read all of it."""
     max_pages: int | None = None
-    """If requests are not billed: the page limit set by the allowance of whoever continued it."""
+    """The most pages of a continued check, from its user's allowance; unused at a provider."""
     is_newest_page: bool = False
     """Whether the check stops after its first page, as it would at its ceiling."""
 
@@ -138,6 +138,11 @@ class CheckDepth:
     def without_full_checks(self) -> CheckDepth:
         """A copy that chooses a short check wherever possible, even after a suspected takedown."""
         return replace(self, full=False, full_every=timedelta.max)
+
+    @property
+    def avoids_full_checks(self) -> bool:
+        """Whether this depth comes from `without_full_checks`, to save searches."""
+        return not self.full and self.full_every == timedelta.max
 
 
 @dataclass(frozen=True, slots=True)

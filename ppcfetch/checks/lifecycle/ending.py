@@ -71,8 +71,8 @@ class EndedCheck:
     """The time of the last complete check."""
     partly_read_at: datetime | None = None
     """When a check last stopped at its ceiling; None unless the domain is partly read."""
-    mark: datetime | None = None
-    """The high-water mark: all ads that were last shown before this time are stored."""
+    high_water_mark: datetime | None = None
+    """All ads that were last shown before this time are stored."""
     gaps: Gaps = field(default_factory=Gaps)
     broke_off_before: bool = False
     """Whether the listing of the previous check broke off."""
@@ -122,8 +122,8 @@ class EndedCheck:
         return not is_retry or self.doubted_for >= CONFIRM_LOSS_AFTER
 
     @property
-    def would_complete_with_less(self) -> bool:
-        """Whether the check would complete a partial domain, although it has found too little.
+    def found_implausibly_few(self) -> bool:
+        """Whether a full check of a partial domain has found too few ads to be believed.
 
         Say the archive announced 700 to 800 ads yesterday, of which 300 were stored. If a full
         check now finds only 150, a fault of the archive is more likely than such a loss.
@@ -150,7 +150,7 @@ class EndedCheck:
             self.gaps,
             self.coverage,
             is_full=self.kind is CheckKind.FULL,
-            mark=self.mark,
+            mark=self.high_water_mark,
             checked_at=self.checked_at,
             lacks_ads=is_below_total(self.ads, self.total_lower or 0),
         )
@@ -181,24 +181,23 @@ def decide_ending(check: EndedCheck) -> Ending:
     if check.job_state is None:
         return Ending(CheckState.FAILED, "its job is gone")
 
-    # A partial check of a partly read domain reports what is new since the last stopped check,
-    # unless somebody has chosen *Read all*.
-    partly_read_at = check.partly_read_at
-    if check.is_read_all:
-        partly_read_at = None
-
     if check.at_ceiling:
-        return _partial_ending(check.error, since=partly_read_at)
+        return _partial_ending(check.error, since=_stopped_check_to_compare(check))
     if check.job_state is JobState.DEAD:
         return Ending(outcome_of(check.job_state, check.pages), check.error)
     if check.job_state is not JobState.DONE:
         return Ending(outcome_of(check.job_state, check.pages))
+    return _ending_of_finished_job(check)
 
+
+def _ending_of_finished_job(check: EndedCheck) -> Ending:
+    """Decide whether to believe a check that has read as far as the archive let it."""
     # After the first break the check is partial, so that the next check reads the same pages again.
     # If the listing breaks off again, more checks will not help, so the check counts as complete.
     has_broken_off_before = check.broke_off_before or check.gaps.stays_short
     if check.coverage.broke_off and not has_broken_off_before:
-        return _partial_ending(_describe_break(check), since=check.checked_at or partly_read_at)
+        since = check.checked_at or _stopped_check_to_compare(check)
+        return _partial_ending(_describe_break(check), since=since)
 
     # A check that doubts its own result cannot be the domain's first complete check.
     if check.shrinkage.is_doubted and check.checked_at is None:
@@ -206,14 +205,22 @@ def decide_ending(check: EndedCheck) -> Ending:
     # If almost all ads seem lost, or some of a partial domain, report nothing until confirmed.
     if check.shrinkage.shrunk or check.doubts_partial_domain:
         return Ending(CheckState.DONE)
+    return Ending(CheckState.DONE, events=EventScope.EVERYTHING, since=_check_to_compare(check))
 
-    if check.shrinkage.lost:
-        # A takedown is dated by the previous check, which found it too.
-        since = check.checked_at
-    else:
-        # Compare with the last check before any that may have missed running ads.
-        since = check.gaps.gap_after or check.checked_at
-    return Ending(CheckState.DONE, events=EventScope.EVERYTHING, since=since)
+
+def _check_to_compare(check: EndedCheck) -> datetime | None:
+    """Return the time of the earlier check with which a complete check's events compare."""
+    if check.shrinkage.lost:  # A takedown is dated by the previous check, which found it too.
+        return check.checked_at
+    # Go back to before any checks that may have missed running ads.
+    return check.gaps.gap_after or check.checked_at
+
+
+def _stopped_check_to_compare(check: EndedCheck) -> datetime | None:
+    """Return when a partly read domain's last check stopped; None after *Read all*."""
+    if check.is_read_all:
+        return None
+    return check.partly_read_at
 
 
 def _describe_break(check: EndedCheck) -> str:

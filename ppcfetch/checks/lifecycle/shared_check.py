@@ -15,8 +15,8 @@ A *requester* is whoever wants a check, and an *account* is whoever can pay for 
 | all imports | `import` | `command` |
 
 All but the first are *background requesters*. A check has two costs, which can fall on different
-accounts: the `payer` pays for searches that a provider bills, and the `charged` account for pages
-out of its daily allowance. `postgres.shared_checks` stores all this.
+accounts: the `payer` pays for searches that a provider bills, and the `page_account` for pages out
+of its daily allowance. `postgres.shared_checks` stores all this.
 """
 
 from collections.abc import Collection
@@ -49,9 +49,12 @@ class NewPayer:
     """Who pays for the rest of a check after its payer has withdrawn."""
 
     account: str | None
-    """None returns a scheduled check to its watcher's budget for automatic checks."""
     keeps_ceiling: bool
     """If false, the new payer has accepted no cost, so the default spending limit applies."""
+
+
+BACK_TO_SCHEDULE = NewPayer(account=None, keeps_ceiling=True)
+"""No account pays: a scheduled check returns to its watcher's budget for automatic checks."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,9 +72,9 @@ class SharedCheck:
     """The user who raised the check's priority merely by opening its page; not among `users`."""
     payer: str
     """The account that pays for the billed searches."""
-    agreed: tuple[str, ...]
+    agreed_accounts: tuple[str, ...]
     """The accounts that have chosen *Read all*, or have accepted the check's cost."""
-    charged: str
+    page_account: str
     """The account whose daily allowance the next pages count against."""
     pages_per_day: int | None
     """The daily allowance of those who joined; None if unlimited or searches are billed."""
@@ -93,7 +96,9 @@ class SharedCheck:
             users=tuple(user for user in self.users if user not in leaving),
             background=tuple(name for name in self.background if name not in leaving),
             visitor=visitor,
-            agreed=tuple(account for account in self.agreed if account not in leaving_accounts),
+            agreed_accounts=tuple(
+                account for account in self.agreed_accounts if account not in leaving_accounts
+            ),
         )
 
     def known_requesters(self) -> list[str]:
@@ -108,7 +113,7 @@ class SharedCheck:
         # A mere visitor never becomes the payer, so a visit counts only if no user has to pay.
         return others.visitor is not None and self.payer == COMMAND
 
-    def joined_schedules(self) -> list[str]:
+    def schedules_that_cannot_pay(self) -> list[str]:
         """Return the schedules that have joined a check for which another user pays.
 
         They never inherit the cost, because only the scheduler knows what fits a watcher's budget.
@@ -128,7 +133,7 @@ class SharedCheck:
         The list is empty while the account that is charged now still wants the check.
         """
         candidates = self.known_requesters()
-        if self.charged in _accounts_of(candidates):
+        if self.page_account in _accounts_of(candidates):
             return []
         # Prefer the account that already pays for the searches.
         of_payer = [name for name in candidates if account_of(name) == self.payer]
@@ -146,25 +151,26 @@ class SharedCheck:
 
         # The first choice is somebody who has accepted the cost: the payer, or else the latest.
         others = self.without(leaving)
-        if self.payer in others.agreed:
+        if self.payer in others.agreed_accounts:
             return None
-        if others.agreed:
-            return NewPayer(others.agreed[-1], keeps_ceiling=True)
+        if others.agreed_accounts:
+            return NewPayer(others.agreed_accounts[-1], keeps_ceiling=True)
+        return self._payer_without_agreement(others.known_requesters())
 
-        candidates = others.known_requesters()
+    def _payer_without_agreement(self, candidates: list[str]) -> NewPayer | None:
+        """Choose among requesters that have accepted no cost; None if the payer stays the same."""
         if not candidates:
             return None
         if self.payer in _accounts_of(candidates):  # The payer still wants it, as for a list.
             return None
 
-        # The second choice is the schedule that queued the check. But if that asked only for the
-        # newest page, any other requester comes before it.
+        # Prefer the schedule that queued the check. But if that asked only for the newest page,
+        # any other requester comes before it.
         if self.queued_by in candidates and self.queued_by.startswith("schedule:"):
             candidates.remove(self.queued_by)
             prefers_others = self.was_newest_page and bool(candidates)
             if not prefers_others:
-                return NewPayer(account=None, keeps_ceiling=True)
-
+                return BACK_TO_SCHEDULE
         return NewPayer(account_of(candidates[0]), keeps_ceiling=False)
 
 

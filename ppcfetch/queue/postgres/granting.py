@@ -38,7 +38,7 @@ _QUALIFIED_COLUMNS = verbatim_sql(", ".join(f"jobs.{name}" for name in JOB_COLUM
 # matching rule applies.
 _VERDICT_SQL = t"""CASE
     -- The response to this very request was lost, so repeat its result.
-    WHEN jobs.request = requested.request AND jobs.holder = %(consumer)s
+    WHEN jobs.request = requested.lease_id AND jobs.holder = %(consumer)s
         AND jobs.state IN ('running', 'dead')
     THEN CASE jobs.state WHEN 'running' THEN 'already granted' ELSE 'already exhausted' END
     -- The job has ended.
@@ -61,21 +61,60 @@ END"""
 
 # The consumer whose expired lease is taken over. A repeated request finds it in `recoveries`.
 _PREVIOUS_HOLDER_SQL = t"""CASE
-    WHEN jobs.request = requested.request THEN (
-        SELECT last_holder FROM recoveries WHERE job_id = jobs.id AND request = requested.request
+    WHEN jobs.request = requested.lease_id THEN (
+        SELECT last_holder FROM recoveries WHERE job_id = jobs.id AND request = requested.lease_id
     )
     WHEN jobs.state = 'running' THEN jobs.holder
 END"""
+
+# A job of an unknown kind, perhaps from a newer release, waits for a minute. It is no longer
+# admitted to the Redis stream, where it would displace a job that can run.
+_POSTPONE_UNKNOWN_KINDS_SQL = t"""
+UPDATE jobs SET state = 'queued', admitted = false,
+    due_at = clock_timestamp() + interval '1 minute', wait_reason = NULL,
+    error = format(
+        'a worker did not know the kind %%s; a newer release or a custom worker may run it',
+        jobs.kind)
+FROM decided WHERE jobs.id = decided.id AND decided.verdict = 'unknown kind'
+"""
+
+# Makes each job running whose verdict is 'granted'. If 'exhausted' is among `applied_verdicts`
+# too, a job with that verdict becomes dead.
+_APPLY_VERDICTS_SQL = t"""
+UPDATE jobs SET
+    state = CASE decided.verdict WHEN 'granted' THEN 'running' ELSE 'dead' END,
+    fence = jobs.fence + 1,  -- The number of leases that the job has had.
+    starts = jobs.starts + CASE decided.verdict WHEN 'granted' THEN 1 ELSE 0 END,
+    start_given_back = false,  -- A clean stop will take the start back, but only once.
+    holder = %(consumer)s,
+    request = decided.new_lease_id,
+    -- With these three columns, other workers can detect our death; see `presence`.
+    process_key = %(process_key)s,
+    process_fence = jobs.fence + 1,  -- The lease to which `process_key` belongs.
+    server_started_at = {SERVER_START_SQL},
+    beat_at = clock_timestamp(),
+    taken_at = CASE decided.verdict
+        WHEN 'granted' THEN clock_timestamp() ELSE jobs.taken_at END,
+    finished_at = CASE decided.verdict WHEN 'exhausted' THEN clock_timestamp() END,
+    error = CASE decided.verdict
+        WHEN 'exhausted' THEN format('started %%s times without storing anything', jobs.starts)
+        ELSE jobs.error
+    END
+FROM decided
+WHERE jobs.id = decided.id AND decided.verdict = ANY(CAST(%(applied_verdicts)s AS text[]))
+RETURNING {_QUALIFIED_COLUMNS}, decided.verdict, decided.recovered_from, decided.crashes_often
+"""
 
 # Locks the requested jobs and applies the verdicts. Returns one row for each job that exists.
 _TAKE_LEASES = fragment_text(t"""
 WITH requested AS (
     -- Each job's ID, with the ID that the worker has chosen for the new lease.
-    SELECT id, request
-    FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[])) AS requested (id, request)
+    SELECT id, lease_id
+    FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(lease_ids)s AS text[]))
+        AS requested (id, lease_id)
 ), decided AS (
     -- Lock each job, and give its request a verdict. The three writes below act on the verdicts.
-    SELECT {_QUALIFIED_COLUMNS}, requested.request AS new_request, jobs.taken_at,
+    SELECT {_QUALIFIED_COLUMNS}, requested.lease_id AS new_lease_id, jobs.taken_at,
         {CRASHES_OFTEN} AS crashes_often,
         {_PREVIOUS_HOLDER_SQL} AS recovered_from,
         {_VERDICT_SQL} AS verdict
@@ -83,50 +122,22 @@ WITH requested AS (
     ORDER BY jobs.id
     FOR UPDATE OF jobs
 ), postponed AS (
-    -- A job of an unknown kind, perhaps from a newer release, waits for a minute. It is no longer
-    -- admitted to the Redis stream, where it would displace a job that can run.
-    UPDATE jobs SET state = 'queued', admitted = false,
-        due_at = clock_timestamp() + interval '1 minute', wait_reason = NULL,
-        error = format(
-            'a worker did not know the kind %%s; a newer release or a custom worker may run it',
-            jobs.kind)
-    FROM decided WHERE jobs.id = decided.id AND decided.verdict = 'unknown kind'
+    {_POSTPONE_UNKNOWN_KINDS_SQL}
 ), recovered AS (
     -- Log each takeover with its lease: a job that kills workers leaves no time to do it later.
     INSERT INTO recoveries (job_id, request, pool, last_holder)
-    SELECT id, new_request, pool, recovered_from FROM decided
+    SELECT id, new_lease_id, pool, recovered_from FROM decided
     WHERE verdict = 'granted' AND recovered_from IS NOT NULL
     ON CONFLICT DO NOTHING
 ), updated AS (
-    -- Store the granted leases and, if the caller asks for it, mark exhausted jobs as dead.
-    UPDATE jobs SET
-        state = CASE decided.verdict WHEN 'granted' THEN 'running' ELSE 'dead' END,
-        fence = jobs.fence + 1,  -- The number of leases that the job has had.
-        starts = jobs.starts + CASE decided.verdict WHEN 'granted' THEN 1 ELSE 0 END,
-        start_given_back = false,
-        holder = %(consumer)s,
-        request = decided.new_request,
-        -- With these three columns, other workers can detect our death; see `presence`.
-        process_key = %(process_key)s,
-        process_fence = jobs.fence + 1,
-        server_started_at = {SERVER_START_SQL},
-        beat_at = clock_timestamp(),
-        taken_at = CASE decided.verdict
-            WHEN 'granted' THEN clock_timestamp() ELSE jobs.taken_at END,
-        finished_at = CASE decided.verdict WHEN 'exhausted' THEN clock_timestamp() END,
-        error = CASE decided.verdict
-            WHEN 'exhausted' THEN format('started %%s times without storing anything', jobs.starts)
-            ELSE jobs.error
-        END
-    FROM decided
-    WHERE jobs.id = decided.id AND decided.verdict = ANY(CAST(%(stored_verdicts)s AS text[]))
-    RETURNING {_QUALIFIED_COLUMNS}, decided.verdict, decided.recovered_from, decided.crashes_often
+    {_APPLY_VERDICTS_SQL}
 )
--- Return the new row of each job in `updated`, and the old row of every other job.
+-- Return the new row of each job in `updated`, and the old row of every other job. `taken_at`, when
+-- the job was last leased, is reported only for the others.
 SELECT {_COLUMNS}, verdict, recovered_from, crashes_often, NULL AS taken_at FROM updated
 UNION ALL
 SELECT {_COLUMNS}, verdict, recovered_from, crashes_often, taken_at FROM decided
-WHERE verdict <> ALL(CAST(%(stored_verdicts)s AS text[]))
+WHERE verdict <> ALL(CAST(%(applied_verdicts)s AS text[]))
 """).encode()
 
 _GRANTING_VERDICTS = frozenset({"granted", "already granted"})
@@ -162,7 +173,7 @@ def take_leases(
 ) -> LeaseResults:
     """Grant or refuse each request. A job without starts left is refused, and stays unchanged."""
     lease_ids = {request.job_id: request.lease_id for request in lease_requests}
-    rows = _decide(raw, lease_ids, worker, stored_verdicts=["granted"])
+    rows = _decide(raw, lease_ids, worker, applied_verdicts=["granted"])
     return _results_by_job(rows, lease_ids, worker.holder)
 
 
@@ -175,7 +186,7 @@ def take_leases_or_mark_dead(
     in the same transaction.
     """
     lease_ids = {request.job_id: request.lease_id for request in lease_requests}
-    rows = _decide(raw, lease_ids, worker, stored_verdicts=["granted", "exhausted"])
+    rows = _decide(raw, lease_ids, worker, applied_verdicts=["granted", "exhausted"])
     dead_jobs = [(row.kind, row.id) for row in rows if row.verdict == "exhausted"]
     return _results_by_job(rows, lease_ids, worker.holder), dead_jobs
 
@@ -185,12 +196,12 @@ def _decide(
     lease_ids: Mapping[int, str],
     worker: LeasingWorker,
     *,
-    stored_verdicts: Sequence[str],
+    applied_verdicts: Sequence[str],
 ) -> Sequence[Any]:
-    """Run `_TAKE_LEASES`. A job becomes running or dead only with one of `stored_verdicts`."""
+    """Run `_TAKE_LEASES`. A job becomes running or dead only with one of `applied_verdicts`."""
     parameters = {
         "ids": array(lease_ids.keys()),
-        "requests": array(lease_ids.values()),
+        "lease_ids": array(lease_ids.values()),
         "consumer": worker.holder.consumer,
         "process_key": worker.holder.key,
         "pool": worker.pool.value,
@@ -198,7 +209,7 @@ def _decide(
         "max_starts": worker.limits.max_starts,
         "runnable_kinds": array(worker.runnable_kinds),
         "accepts_suspects": worker.accepts_suspects,
-        "stored_verdicts": array(stored_verdicts),
+        "applied_verdicts": array(applied_verdicts),
     }
     return run_prepared(raw, _TAKE_LEASES, parameters).fetchall()
 

@@ -94,7 +94,8 @@ FROM jobs
 WHERE id = ANY(CAST(%(ids)s AS bigint[]))
     AND server_started_at IS NOT NULL  -- The worker held its lock at its last heartbeat.
     AND {_MAY_EXPIRE_EARLY}
-    -- Omit recently recovered jobs even if they made progress: others need time between crashes.
+    -- A job that was taken over lately waits for its lease even if it has made progress. It may be
+    -- what kills the workers, and the other jobs need time to run between two crashes.
     AND NOT EXISTS (SELECT FROM {RECENT_RECOVERIES})
 ORDER BY id
 """).encode()

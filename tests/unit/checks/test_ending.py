@@ -112,4 +112,4 @@ def test_a_retry_confirms_only_a_loss_that_has_lasted_a_day(facts, may_confirm):
 def test_a_partial_domain_is_measured_against_its_recent_total(facts, falls_short):
     check = replace(CHECK, earlier_total=TotalRange(1000, 2000), **{"ads": 300} | facts)
 
-    assert check.would_complete_with_less is falls_short
+    assert check.found_implausibly_few is falls_short

@@ -34,7 +34,9 @@ _STALE_PROBLEM_AGE = timedelta(seconds=30)
 
 def read_any_pause(connection: Connection, pool: Pool) -> Pause | None:
     """Return why a pool starts nothing: a restore, the wrong kind of source, or a pause."""
-    return _pause_for_origin(read_origin(connection), pool) or read_pause(connection, pool)
+    return _pause_if_restored_or_mismatched(read_origin(connection), pool) or read_pause(
+        connection, pool
+    )
 
 
 class ReleasePauses(PostgresPauses):
@@ -57,12 +59,12 @@ class GuardedPauses(PostgresPauses):
     """
 
     def __init__(
-        self, engine: Engine, source: Source, on_release: Callable[[], None] = lambda: None
+        self, engine: Engine, source: Source, on_unblocked: Callable[[], None] = lambda: None
     ) -> None:
-        """`on_release` is called when a drill, closure or mismatch ends, before the jobs resume."""
+        """`on_unblocked` is called when a drill, closure or mismatch ends, before jobs resume."""
         super().__init__(engine)
         self._source = source
-        self._on_unblocked = on_release
+        self._on_unblocked = on_unblocked
         self._blocking_origin: DataOrigin | None = None  # None while the worker may work.
         self._recheck_at = 0.0
 
@@ -82,8 +84,10 @@ class GuardedPauses(PostgresPauses):
     def _read_origin_and_record_mismatch(self, connection: Connection) -> DataOrigin:
         """Return the origin, after recording for the site that a mismatch has begun or ended."""
         origin = read_origin(connection)
-        has_stale_problem = origin.problem and origin.source_age > _STALE_PROBLEM_AGE
-        if not origin.accepts(self._source) or has_stale_problem:
+        # A worker with the wrong source keeps recording it. Once that record is old, a worker with
+        # the right source replaces it, so that the site stops showing the problem.
+        has_reporter_stopped = origin.problem and origin.source_age > _STALE_PROBLEM_AGE
+        if not origin.accepts(self._source) or has_reporter_stopped:
             return record_source(connection, self._source)
         return origin
 
@@ -101,7 +105,7 @@ class GuardedPauses(PostgresPauses):
         origin = self._blocking_origin  # Read once, because another thread may clear it.
         if origin is None:
             return None
-        return _pause_for_origin(origin, pool)
+        return _pause_if_restored_or_mismatched(origin, pool)
 
 
 def _pause_if_outdated(connection: Connection, pool: Pool) -> Pause | None:
@@ -119,7 +123,7 @@ def _pause_if_restored(origin: DataOrigin, pool: Pool) -> Pause | None:
     return None
 
 
-def _pause_for_origin(origin: DataOrigin, pool: Pool) -> Pause | None:
+def _pause_if_restored_or_mismatched(origin: DataOrigin, pool: Pool) -> Pause | None:
     """Return the pause for a restore, or else for a worker that has reported a mismatch."""
     if pause := _pause_if_restored(origin, pool):
         return pause

@@ -4,7 +4,8 @@ When Ada asks for a check of shop.example, `store_request` tries these steps in 
 
 1. If the shop has an active check, she joins it. A check in the background is also *promoted*,
    which moves it from the bulk to the interactive worker pool.
-2. If its latest check has stopped early, that check is continued if she agrees to the cost.
+2. If its latest check has stopped at its *ceiling* (its spending limit), or was cancelled, that
+   check is continued if she agrees to the cost.
 3. Otherwise a new check is created with its job, unless the shop is fresh or she is at a limit.
 
 A *visit* is a request triggered merely by opening the domain's page. An *explicit* request comes
@@ -65,6 +66,16 @@ from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.admission import ADMISSION_WINDOW, admit_committed
 from ppcfetch.queue.postgres.kinds import enqueue_jobs
 
+_MAX_ATTEMPTS = 5
+
+POOLS = {
+    CheckReason.PERSON: Pool.INTERACTIVE,
+    CheckReason.COMMAND: Pool.INTERACTIVE,
+    CheckReason.IMPORT: Pool.BULK,
+    CheckReason.SCHEDULE: Pool.BULK,
+}
+"""The pool in which a job starts: interactive if somebody waits for it, else bulk."""
+
 CHECK_COLUMNS = t"""
 id, job_id, domain, state, reason, asked_by, asked_at, finished_at, total_lower, total_upper, pages,
 found, new, changed, unseen, warnings, error, kind, until, in_order, shrunk, lost,
@@ -114,17 +125,6 @@ def total_of(row: Row[Any]) -> TotalRange | None:
     if row.total_lower is None or row.total_upper is None:
         return None
     return TotalRange(row.total_lower, row.total_upper)
-
-
-_MAX_ATTEMPTS = 5
-
-POOLS = {
-    CheckReason.PERSON: Pool.INTERACTIVE,
-    CheckReason.COMMAND: Pool.INTERACTIVE,
-    CheckReason.IMPORT: Pool.BULK,
-    CheckReason.SCHEDULE: Pool.BULK,
-}
-"""The pool in which a job starts: interactive if somebody waits for it, else bulk."""
 
 
 def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[Any], bool]:
@@ -214,6 +214,7 @@ def _join_check(connection: Connection, request: CheckRequest, active: Row[Any])
     if request.trigger is Trigger.VISIT and POOLS[check.reason] is Pool.BULK:
         promote_on_visit(connection, request, check)
         return
+    # Test the user's limits before billing records anything, and promote only if they may join.
     if request.is_explicit:
         require_room_to_promote(connection, request, check)
     has_joined = is_requester(connection, check.id, request.asked_by)
@@ -282,7 +283,10 @@ def _continue_stopped_check(
 
 
 def _refuse_if_tried_lately(connection: Connection, request: CheckRequest) -> None:
-    """Refuse a visit after a recent check, which may have been stopped since the page was sent."""
+    """Refuse to start a check on a visit if one has ended recently, with any outcome.
+
+    Otherwise a page that was sent before a user pressed Stop would start the check again.
+    """
     row = run_sql(connection, _freshness_sql(request.domain)).one_or_none()
     if row is None:
         return

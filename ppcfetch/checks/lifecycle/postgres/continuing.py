@@ -16,7 +16,7 @@ from typing import Any
 from sqlalchemy import Connection, Row
 
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
-from ppcfetch.checks.billing.handover import close_charge
+from ppcfetch.checks.billing.handover import record_resumption
 from ppcfetch.checks.billing.steps import Extension
 from ppcfetch.checks.lifecycle.check import (
     CHECK_JOB,
@@ -30,6 +30,18 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import enqueue_jobs
+
+# The keys of a stopped job's task that its successor keeps. Absent keys are left out.
+_INHERITED_TASK_SQL = t"""
+    jsonb_strip_nulls(jsonb_build_object(
+        -- These two say which pages are charged to which user; see `billing.handover`.
+        'handover', task -> 'handover',
+        'resumed', task -> 'resumed',
+        -- The lists and schedules that want the check are kept only if all have withdrawn. Without
+        -- the key, the one that queued the check would be assumed to want it again.
+        'wanted_by', CASE WHEN task -> 'wanted_by' = '[]' THEN task -> 'wanted_by' END
+    ))
+"""
 
 
 def is_recently_stopped(connection: Connection, check_id: int, window: timedelta) -> bool:
@@ -53,7 +65,8 @@ def continue_check(
 
     inherited_task = old_job.inherited_task
     if check.state is CheckState.CANCELLED:
-        # Its requesters have withdrawn or were dismissed, so none may have to pay.
+        # Those who wanted the check have withdrawn or were dismissed. Forget them, so that the cost
+        # cannot pass to one of them later.
         run_sql(connection, t"DELETE FROM followers WHERE fetch_id = {check.id}")
         inherited_task = inherited_task | {"wanted_by": []}
 
@@ -62,8 +75,9 @@ def continue_check(
         UPDATE fetches SET
             state = 'active',
             job_id = nextval('jobs_id_seq'),
-            -- Forget how the check ended.
+            -- Forget that the check has stopped,
             needs_consent = false, finished_at = NULL, error = NULL,
+            -- and whether it was delayed, missed running ads or met an early end of the listing.
             as_of = NULL, has_recent_gap = false, broke_off = false,
             -- A domain's first check reads all ads, so it no longer puts off a full check.
             kind = CASE WHEN {is_widened} THEN 'full' ELSE kind END,
@@ -105,19 +119,12 @@ def continue_check(
 
 def _read_stopped_job(connection: Connection, check: Check) -> Row[Any] | None:
     """Return what a new job inherits; None unless the check is stopped, and its domain's latest."""
-    # The caller must have seen the cancellation. The schedule must not continue a check that was
-    # cancelled after the schedule had chosen it.
+    # A cancelled check is continued only if it was already cancelled when the caller read it. So
+    # the schedule does not revive a check that a user has cancelled since the schedule chose it.
     expects_cancelled = check.state is CheckState.CANCELLED
     select_job = t"""
         SELECT jobs.pages, jobs.searches, jobs.checkpoint,
-            jsonb_strip_nulls(jsonb_build_object(
-                -- These two keys divide the cost between two users.
-                'handover', task -> 'handover',
-                'resumed', task -> 'resumed',
-                -- An absent `wanted_by` implies the list or schedule that queued the check. An
-                -- empty one shows that it has withdrawn, and so must be kept.
-                'wanted_by', CASE WHEN task -> 'wanted_by' = '[]' THEN task -> 'wanted_by' END
-            )) AS inherited_task,
+            {_INHERITED_TASK_SQL} AS inherited_task,
             (SELECT checked_at IS NULL FROM domains WHERE domain = stopped.domain) AS is_first
         FROM fetches AS stopped
         JOIN jobs ON jobs.id = stopped.job_id
@@ -135,7 +142,7 @@ def _read_stopped_job(connection: Connection, check: Check) -> Row[Any] | None:
 
 def _extend_limit(used: int, more: int | None) -> int | None:
     """Return the limit of a job that inherits `used` pages or searches, and may use `more`."""
-    if not more:
+    if not more:  # None sets no limit of its own, and 0 is passed on unchanged.
         return more
     return used + more
 
@@ -156,7 +163,7 @@ def continue_for_watcher(
     stop_if_waiting(connection, check)
     if not continue_check(connection, check, extension, pool=Pool.BULK, requester=requester):
         return False
-    close_charge(connection, check.id, user_id)
+    record_resumption(connection, check.id, user_id)
     # Turns the check into a scheduled check of the user, without other requesters.
     make_scheduled = t"""
         WITH updated_domain AS (

@@ -2,13 +2,13 @@
 
 Say a job has just read 300 ads of shop.example and finished. Whether its check is complete depends
 on more than the job: how many ads the archive announced, how many were stored before, and whether
-the previous check met the same trouble. This module collects all that in an `EndedCheck`, whose
-fields explain the terms. `ends` passes it on to `lifecycle.ending.decide_ending`.
+the previous check met the same trouble. This module collects all that in an `EndedCheck`, which
+`ends` passes on to `lifecycle.ending.decide_ending`.
 """
 
 from collections.abc import Collection
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime
 from typing import Any
 
 import msgspec
@@ -23,6 +23,7 @@ from ppcfetch.checks.lifecycle.check import (
 from ppcfetch.checks.lifecycle.coverage import Coverage, assess
 from ppcfetch.checks.lifecycle.ending import EndedCheck
 from ppcfetch.checks.lifecycle.gaps import Gaps
+from ppcfetch.checks.lifecycle.postgres.domain_history import read_domain_history
 from ppcfetch.checks.lifecycle.postgres.missing_ads import count_missing_ads, detect_takedown
 from ppcfetch.checks.lifecycle.reading import ListingEnd, Reading
 from ppcfetch.checks.lifecycle.remainder import EarlierChecks
@@ -45,17 +46,21 @@ SELECT clock_timestamp() AS now,
     fetches.pages, fetches.found, fetches.new, fetches.total_lower, fetches.total_upper,
     (fetches.reason = 'person' AND fetches.asked_by IS NOT NULL) AS is_by_user,
     -- Its job, which may have been deleted by hand.
-    jobs.state AS job_state, jobs.error, jobs.needs_consent IS true AS needs_consent,
+    jobs.state AS job_state, jobs.error,
+    jobs.needs_consent IS true AS needs_consent,  -- It stopped at its spending limit.
     (jobs.task ? 'confirmed_by') IS true AS is_read_all,
-    jobs.checkpoint -> 'reading' AS reading,
+    jobs.checkpoint -> 'reading' AS reading,  -- How far it got in the archive's listing.
     -- Its domain.
     locked_domains.ads, locked_domains.checked_at, locked_domains.partly_read_at,
     locked_domains.walked_in AS last_full_check_id,
-    locked_domains.mark AS high_water_mark,
-    locked_domains.doubted_from,
-    -- The domain's `Gaps`.
-    locked_domains.stays_short, locked_domains.gap_before, locked_domains.gap_after,
-    -- An earlier release may have ended `stays_short` without resetting this column.
+    locked_domains.mark AS high_water_mark,  -- All ads last shown before this time are stored.
+    locked_domains.doubted_from AS missing_ads_since,  -- The ads shown since then seem lost.
+    -- What the domain's stored ads lack.
+    locked_domains.stays_short,  -- The listing keeps ending too early, or may have been cut.
+    locked_domains.gap_before,  -- Ads last shown before this time may be unread.
+    locked_domains.gap_after,  -- The checks since this time may have missed running ads.
+    -- When the first listing ended on a full page. An earlier release may have ended `stays_short`
+    -- without resetting this column.
     CASE WHEN locked_domains.stays_short THEN locked_domains.may_be_cut_since END
         AS may_be_cut_since
 FROM fetches
@@ -65,48 +70,6 @@ LEFT JOIN jobs ON jobs.id = fetches.job_id
 WHERE fetches.job_id = ANY(CAST(%(jobs)s AS bigint[]))
 ORDER BY fetches.id
 FOR UPDATE OF fetches
-"""
-
-# One row about the checks of a domain that came before the check `fetch`.
-_SELECT_HISTORY = b"""
-WITH earlier AS NOT MATERIALIZED (
-    SELECT id, state, finished_at, found, total_lower, total_upper,
-        broke_off,  -- The archive's listing ended too early.
-        (shrunk OR is_doubted) AS is_doubted  -- The check suspected a loss of ads.
-    FROM fetches
-    WHERE domain = %(domain)s AND id < %(fetch)s
-), last_without_break AS (
-    -- Stopped and failed checks say nothing about the listing's end.
-    SELECT coalesce(max(id), 0) AS id
-    FROM earlier
-    WHERE state = 'done' AND NOT broke_off
-), last_without_doubt AS (
-    -- Until the domain has a complete check, any check that finds ads ends the suspicion of a loss.
-    SELECT coalesce(max(id), 0) AS id
-    FROM earlier
-    WHERE NOT is_doubted AND (state = 'done' OR (%(is_first)s AND found > 0))
-)
-SELECT
-    EXISTS (
-        SELECT FROM earlier WHERE broke_off AND id > last_without_break.id
-    ) AS broke_off_before,
-    (
-        -- Where the listing broke off a day or more ago, if it has not been whole since.
-        SELECT found FROM earlier
-        WHERE broke_off AND id > last_without_break.id AND finished_at <= %(day_ago)s
-        ORDER BY id DESC LIMIT 1
-    ) AS found_a_day_ago,
-    (
-        SELECT min(finished_at) FROM earlier WHERE is_doubted AND id > last_without_doubt.id
-    ) AS first_doubted_at,
-    last_total.total_lower, last_total.total_upper, last_total.finished_at AS total_read_at
-FROM last_without_break
-CROSS JOIN last_without_doubt
-LEFT JOIN (
-    SELECT total_lower, total_upper, finished_at FROM earlier
-    WHERE NOT is_doubted AND total_lower IS NOT NULL
-    ORDER BY id DESC LIMIT 1
-) last_total ON true
 """
 
 
@@ -129,23 +92,12 @@ def lock_ended_checks(raw: RawConnection, job_ids: Collection[int]) -> list[Ende
 
 def _read_ended_check(raw: RawConnection, row: Any) -> EndedCheck:
     """Return the facts about a check in a row of `_LOCK_CHECKS`, except for any loss of ads."""
-    parameters = {
-        "domain": row.domain,
-        "fetch": row.id,
-        "is_first": row.checked_at is None,
-        "day_ago": row.now - CONFIRM_LOSS_AFTER,
-    }
-    [history] = run_prepared(raw, _SELECT_HISTORY, parameters).fetchall()
-
+    history = read_domain_history(
+        raw, row.domain, row.id, now=row.now, has_complete_check=row.checked_at is not None
+    )
     job_state = None
     if row.job_state is not None:
         job_state = JobState(row.job_state)
-    doubted_for = None
-    if history.first_doubted_at is not None:
-        doubted_for = row.now - history.first_doubted_at
-    earlier_total_age = timedelta(0)
-    if history.total_read_at is not None:
-        earlier_total_age = row.now - history.total_read_at
 
     return EndedCheck(
         id=row.id,
@@ -165,14 +117,14 @@ def _read_ended_check(raw: RawConnection, row: Any) -> EndedCheck:
         ads=row.ads,
         checked_at=row.checked_at,
         partly_read_at=row.partly_read_at,
-        mark=row.high_water_mark,
+        high_water_mark=row.high_water_mark,
         gaps=Gaps(row.stays_short, row.gap_before, row.gap_after, row.may_be_cut_since),
         broke_off_before=history.broke_off_before,
         last_full_check_id=row.last_full_check_id,
-        doubted_for=doubted_for,
-        doubted_from=row.doubted_from,
-        earlier_total=_total_of(history),
-        earlier_total_age=earlier_total_age,
+        doubted_for=history.doubted_for,
+        doubted_from=row.missing_ads_since,
+        earlier_total=history.total,
+        earlier_total_age=history.total_age,
     )
 
 
@@ -181,8 +133,9 @@ def _find_loss(raw: RawConnection, check: EndedCheck) -> Shrinkage:
     takedown = detect_takedown(raw, check)
     if takedown.is_doubted or check.may_confirm_loss:
         return takedown
-    # A smaller loss is suspected too, if accepting it would complete a partly known domain.
-    return Shrinkage(is_doubted=check.would_complete_with_less)
+    # A smaller loss is suspected too if only a part of the domain's ads is stored. Believing the
+    # shorter listing would make that part look like the whole.
+    return Shrinkage(is_doubted=check.found_implausibly_few)
 
 
 def _read_coverage(raw: RawConnection, row: Any, found_a_day_ago: int | None) -> Coverage:
@@ -195,24 +148,28 @@ def _read_coverage(raw: RawConnection, row: Any, found_a_day_ago: int | None) ->
             end = ListingEnd.LAST_PAGE
         reading = msgspec.structs.replace(reading, end=end)
 
-    # Earlier checks have stored all ads that were last shown before this time. A suspected loss
-    # clears the high-water mark, and then the time from which ads seem lost takes its place.
-    stored_until = row.high_water_mark or row.doubted_from
-    if stored_until is None and row.checked_at is not None:
-        stored_until = row.until
-
     missing_ads = 0
     may_be_cut = reading.end in {ListingEnd.ABRUPT, ListingEnd.EMPTY_PAGE}
     if may_be_cut:
         missing_ads = count_missing_ads(raw, row.domain, row.id, row.last_full_check_id)
 
     earlier = EarlierChecks(
-        stored_until=stored_until,
+        stored_until=_stored_until(row),
         is_size_known=_is_size_known(row),
         missing_ads=missing_ads,
         found_a_day_ago=found_a_day_ago,
     )
     return assess(reading, now=row.now, found=row.found, total=_total_of(row), earlier=earlier)
+
+
+def _stored_until(row: Any) -> datetime | None:
+    """Return the last-shown time before which earlier checks have stored all ads, if any."""
+    stored_until: datetime | None = row.high_water_mark
+    if stored_until is None:  # A suspected loss clears the mark, and records its own time.
+        stored_until = row.missing_ads_since
+    if stored_until is None and row.checked_at is not None:
+        stored_until = row.until  # The time back to which this check had to read, if it is short.
+    return stored_until
 
 
 def _is_size_known(row: Any) -> bool:

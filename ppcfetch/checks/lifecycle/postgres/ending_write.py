@@ -42,9 +42,9 @@ UPDATE fetches SET
         THEN greatest(domains.ads - fetches.found, 0)
     END
 FROM domains, json_to_recordset(%(endings)s) AS ended (
-    -- `_ending_row` explains these columns.
+    -- These are the keys of `_ending_row`, which explains them.
     id bigint, state text, error text, at_ceiling boolean,
-    as_of timestamptz, broke_off boolean, has_recent_gap boolean, keeps_mark boolean,
+    as_of timestamptz, broke_off boolean, has_recent_gap boolean, keeps_old_mark boolean,
     fills_gap boolean, stays_short boolean, gap_before timestamptz, gap_after timestamptz,
     may_be_cut_since timestamptz,
     is_doubted boolean, shrunk boolean, lost bigint, doubted_from timestamptz,
@@ -59,10 +59,11 @@ RETURNING fetches.id, fetches.domain, fetches.finished_at, fetches.found,
     (ended.state = 'done' AND fetches.id >= coalesce(domains.complete_fetch_id, 0)) AS is_newest,
     -- A full check does not count as one while it shows a large, unconfirmed loss of ads.
     (fetches.kind = 'full' AND NOT ended.shrunk) AS counts_as_full,
-    NOT (ended.is_doubted OR ended.keeps_mark) AS is_trusted,
+    NOT (ended.is_doubted OR ended.keeps_old_mark) AS is_trusted,
+    -- The time that the result describes. It is earlier than the end if the check was slow.
     coalesce(fetches.as_of, fetches.finished_at) AS checked_at,
     CASE
-        WHEN ended.keeps_mark AND domains.mark IS NOT NULL THEN domains.mark
+        WHEN ended.keeps_old_mark AND domains.mark IS NOT NULL THEN domains.mark
         -- `start_mark` is the newest last-shown time on the check's first page.
         WHEN fetches.in_order AND NOT ended.is_doubted THEN fetches.start_mark
         ELSE NULL  -- The next check must read all pages.
@@ -77,7 +78,8 @@ RETURNING fetches.id, fetches.domain, fetches.finished_at, fetches.found,
 # check, with its ID, its end, and the time that its result describes.
 _UPDATE_DOMAINS = b"""
 UPDATE domains SET
-    -- After any check. `attempted_at` equals `checked_at` if the check was complete.
+    -- After any check. `attempted_at` is the time of the last check with any outcome.
+    -- It equals `checked_at` if that check was complete.
     attempted_at = CASE WHEN saved.is_complete THEN saved.checked_at ELSE saved.finished_at END,
     total_lower = coalesce(saved.total_lower, domains.total_lower),
     total_upper = coalesce(saved.total_upper, domains.total_upper),
@@ -172,15 +174,15 @@ def _ending_row(raw: RawConnection, check: EndedCheck, ending: Ending) -> dict[s
         # What the check has read.
         "as_of": as_of,  # The time that the result of a slow check describes.
         "broke_off": coverage.broke_off,  # The archive's listing ended too early.
-        "has_recent_gap": coverage.has_recent_gap,
+        "has_recent_gap": coverage.has_recent_gap,  # The check may have missed running ads.
         # If the check ended among recent ads, the next one must read back to the old mark.
-        "keeps_mark": coverage.gap_before is not None and coverage.has_recent_gap,
+        "keeps_old_mark": coverage.gap_before is not None and coverage.has_recent_gap,
         # What the domain's stored ads still lack.
         "fills_gap": _fills_gap(check, ending),
         "stays_short": gaps.stays_short,  # The listing keeps breaking off, or may be cut.
-        "gap_before": gaps.gap_before,
-        "gap_after": gaps.gap_after,
-        "may_be_cut_since": gaps.may_be_cut_since,
+        "gap_before": gaps.gap_before,  # Ads last shown before this time may be unread.
+        "gap_after": gaps.gap_after,  # The checks since this time may have missed running ads.
+        "may_be_cut_since": gaps.may_be_cut_since,  # When the first listing ended on a full page.
         # Any loss of ads.
         "is_doubted": shrinkage.is_doubted,
         "shrunk": shrinkage.shrunk,  # The doubted loss is of almost all ads.

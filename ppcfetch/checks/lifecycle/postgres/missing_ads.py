@@ -12,6 +12,7 @@ last earlier check that is complete, suspected no loss, and missed no running ad
 
 import json
 from datetime import datetime
+from string.templatelib import Template
 from typing import Any
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
@@ -25,6 +26,7 @@ from ppcfetch.checks.lifecycle.missing_ads import (
 from ppcfetch.checks.lifecycle.remainder import LISTED_FOR
 from ppcfetch.days import archive_day
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
+from ppcfetch.infrastructure.database.sql import fragment_text
 
 _SHORTCUT_MIN_ADS = 10_000
 """If a check finds this many known ads again, the counters alone may rule out a takedown."""
@@ -41,49 +43,54 @@ WHERE domain = %(domain)s AND advertiser_id = '' AND day >= %(day)s
 # `start_mark` is the newest last-shown time on the check's first page.
 _SELECT_BASELINE = b"""
 SELECT id, start_mark FROM complete_checks
-WHERE domain = %(domain)s AND id < %(fetch)s AND NOT is_doubted AND NOT has_recent_gap
+WHERE domain = %(domain)s AND id < %(check_id)s AND NOT is_doubted AND NOT has_recent_gap
 ORDER BY id DESC LIMIT 1
 """
 
-# One row per advertiser, with its numbers of expected, missing and found ads. It is completed
-# below, for all ads and for the running ads.
-_COUNT_BY_ADVERTISER = """
-SELECT advertiser_id,
-    count(*) FILTER (WHERE is_expected) AS expected,
-    count(*) FILTER (WHERE is_expected AND NOT is_found) AS missing,
-    count(*) FILTER (WHERE is_found) AS found
-FROM {tables}, LATERAL (
-    SELECT advertiser_id,
-        last_fetch_id >= fetches.id AS is_found,
-        (
-            -- An ad is expected if the baseline knew it. Later ads may belong to a third party.
-            first_fetch_id <= %(baseline_id)s
-            -- It must have been seen in or since the last full check,
-            AND last_fetch_id >= %(last_full_check_id)s
-            -- and must not simply have aged out of the archive.
-            AND (
-                last_fetch_id >= fetches.id
-                OR coalesce(last_shown >= asked_at - %(listed_for)s, true)
-            )
-        ) AS is_expected
-    FROM ads
-    WHERE {which_ads}
-    OFFSET 0  -- This keeps the planner from merging the subquery.
-) stored
-WHERE fetches.id = %(fetch)s
-GROUP BY advertiser_id
-"""
-_COUNT_ALL_ADS = _COUNT_BY_ADVERTISER.format(
-    tables="fetches", which_ads="domain = %(domain)s"
-).encode()
-# The index on `last_shown` begins with the format, so each format is looked up separately.
-_COUNT_RUNNING_ADS = _COUNT_BY_ADVERTISER.format(
-    tables="fetches, unnest(CAST(%(formats)s AS smallint[])) AS wanted (format)",
-    which_ads="domain = %(domain)s AND format = wanted.format AND last_shown >= %(running_from)s",
-).encode()
+# The ads that a check ought to find again. `fetches` is that check.
+_IS_EXPECTED_SQL = t"""(
+    -- The baseline knew the ad. Later ads may belong to a third party.
+    first_fetch_id <= %(baseline_id)s
+    -- The last full check, or a later check, has found it.
+    AND last_fetch_id >= %(last_full_check_id)s
+    -- This check has found it, or else it is too recent to have aged out of the archive.
+    AND (
+        last_fetch_id >= fetches.id
+        OR coalesce(last_shown >= asked_at - %(listed_for)s, true)
+    )
+)"""
 
-# Records how many ads each affected advertiser has left. This includes the advertisers of an
-# earlier, ongoing takedown, because the return of their ads can end this takedown too.
+
+def _count_by_advertiser_sql(tables: Template, which_ads: Template) -> bytes:
+    """Return a statement with one row per advertiser: its expected, missing and found ads."""
+    return fragment_text(t"""
+        SELECT advertiser_id,
+            count(*) FILTER (WHERE is_expected) AS expected,
+            count(*) FILTER (WHERE is_expected AND NOT is_found) AS missing,
+            count(*) FILTER (WHERE is_found) AS found
+        FROM {tables}, LATERAL (
+            SELECT advertiser_id,
+                last_fetch_id >= fetches.id AS is_found,
+                {_IS_EXPECTED_SQL} AS is_expected
+            FROM ads
+            WHERE {which_ads}
+            OFFSET 0  -- This keeps the planner from merging the subquery.
+        ) stored
+        WHERE fetches.id = %(check_id)s
+        GROUP BY advertiser_id
+    """).encode()
+
+
+_COUNT_ALL_ADS = _count_by_advertiser_sql(tables=t"fetches", which_ads=t"domain = %(domain)s")
+# The index on `last_shown` begins with the format, so each format is looked up separately.
+_COUNT_RUNNING_ADS = _count_by_advertiser_sql(
+    tables=t"fetches, unnest(CAST(%(formats)s AS smallint[])) AS wanted (format)",
+    which_ads=t"domain = %(domain)s AND format = wanted.format AND last_shown >= %(running_from)s",
+)
+
+# Sets `ads_left` of each advertiser that has lost ads, from a JSON object of counts by advertiser.
+# Those that still have `ads_left` from an earlier takedown are updated too, because the return of
+# their ads can also end this takedown.
 _RECORD_ADS_LEFT = b"""
 UPDATE domain_advertisers
 SET ads_left = coalesce(CAST(CAST(%(found)s AS jsonb) ->> advertiser_id AS bigint), 0)
@@ -95,7 +102,7 @@ _COUNT_MISSING_ADS = b"""
 SELECT count(*) AS ads FROM ads
 WHERE domain = %(domain)s
     -- Seen in or since the last full check, but not by this check.
-    AND last_fetch_id >= %(last_full_check_id)s AND last_fetch_id < %(fetch)s
+    AND last_fetch_id >= %(last_full_check_id)s AND last_fetch_id < %(check_id)s
     AND last_shown >= now() - %(listed_for)s
 """
 
@@ -106,7 +113,7 @@ def count_missing_ads(
     """Return how many known ads a check did not find, although they cannot have expired."""
     parameters = {
         "domain": domain,
-        "fetch": check_id,
+        "check_id": check_id,
         "last_full_check_id": last_full_check_id or 0,
         "listed_for": LISTED_FOR,
     }
@@ -127,7 +134,7 @@ def detect_takedown(raw: RawConnection, check: EndedCheck) -> Shrinkage:
         baseline_id = baseline.id
     parameters = {
         "domain": check.domain,
-        "fetch": check.id,
+        "check_id": check.id,
         "baseline_id": baseline_id,
         "last_full_check_id": check.last_full_check_id or 0,
         "listed_for": LISTED_FOR,
@@ -155,15 +162,12 @@ def detect_takedown(raw: RawConnection, check: EndedCheck) -> Shrinkage:
 
 
 def running_from(raw: RawConnection, check: EndedCheck) -> datetime | None:
-    """Return the last-shown time from which ads count as running.
-
-    While a loss is suspected, the time stays at `doubted_from`, so that each check looks for the
-    same ads. Otherwise it is the time back to which a short check has read, or for a full check,
-    `RUNNING_FOR` before the baseline.
-    """
-    since = check.doubted_from or check.until
-    if since is not None:
-        return since
+    """Return the last-shown time from which ads count as running."""
+    # While a loss is suspected, the time stays fixed, so that each check looks for the same ads.
+    if check.doubted_from is not None:
+        return check.doubted_from
+    if check.until is not None:  # A short check has read back to this time.
+        return check.until
     baseline = _read_baseline(raw, check)
     if baseline is None or baseline.start_mark is None:
         return None
@@ -172,7 +176,7 @@ def running_from(raw: RawConnection, check: EndedCheck) -> datetime | None:
 
 
 def _read_baseline(raw: RawConnection, check: EndedCheck) -> Any:
-    parameters = {"domain": check.domain, "fetch": check.id}
+    parameters = {"domain": check.domain, "check_id": check.id}
     return run_prepared(raw, _SELECT_BASELINE, parameters).fetchone()
 
 

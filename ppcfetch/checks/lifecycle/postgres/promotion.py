@@ -109,14 +109,7 @@ def promote_on_visit(connection: Connection, request: CheckRequest, check: Check
 
 def promote_on_request(connection: Connection, request: CheckRequest, check: Check) -> None:
     """Make a check interactive and due now, for a button, the API or a command."""
-    # Recording a promotion charges the user. So it is not recorded for a check that has already
-    # begun, which uses none of this user's pages until the charged user withdraws. A command is
-    # never charged, so its promotion of any background check is recorded.
-    if request.asked_by is None and check.reason in _BULK_REASONS:
-        is_recorded = True
-    else:
-        is_recorded = _read_promotable(connection, check.id) is not _Promotable.NO
-
+    is_recorded = _is_promotion_recorded(connection, request, check)
     if check.job_id:
         promote(connection, check.job_id, request.requester)
     if is_recorded:
@@ -128,6 +121,16 @@ def promote_on_request(connection: Connection, request: CheckRequest, check: Che
         WHERE id = {check.id} AND promoted_from IS NOT NULL AND promoted_by = {request.asked_by}
     """
     run_sql(connection, clear_visit)
+
+
+def _is_promotion_recorded(connection: Connection, request: CheckRequest, check: Check) -> bool:
+    """Return whether to record the promotion, which charges its user for some of the pages."""
+    is_command = request.asked_by is None
+    if is_command and check.reason in _BULK_REASONS:
+        return True  # A command has no allowance, so the record costs nobody anything.
+    # A check that has already begun needs no promotion. It uses none of this user's pages, unless
+    # the user who is charged for it withdraws.
+    return _read_promotable(connection, check.id) is not _Promotable.NO
 
 
 def _lock_job(connection: Connection, check: Check) -> Row[Any] | None:

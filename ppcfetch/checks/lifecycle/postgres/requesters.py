@@ -90,7 +90,7 @@ def _withdraw(connection: Connection, check_id: int, user_id: int) -> bool:
         return False
 
     remove_agreement(connection, check.job_id, user_id)
-    has_agreed_alone = check.agreed == (str(user_id),)
+    has_agreed_alone = check.agreed_accounts == (str(user_id),)
     if has_agreed_alone:
         # None of the others has agreed to pay for the rest, so the check waits until one does.
         stop_check(connection, check.job_id, STOPPED_BY_USER)

@@ -2,11 +2,13 @@
 
 Say Ada's list has queued a check of shop.example, and Ben has joined it on the shop's page. If Ada
 removes the shop from her list, the check goes on for Ben, who pays for the rest.
-`lifecycle.shared_check` has these rules, and its `SharedCheck` explains each role.
+`lifecycle.shared_check` has these rules. A check has two costs, which are passed on separately: the
+searches that a paid provider bills, and the pages that count against a user's daily allowance.
 
-Users who want a check, like Ben, are rows of `followers`. *Background requesters*, such as a user's
-lists (`lists:7`) or an import, are listed under `wanted_by` in the job's task. Until one of them
-joins or withdraws, that key is absent and the requester that queued the check is implied.
+A check is a row of `fetches`, and the users who want it, like Ben, are rows of `followers`.
+*Background requesters*, such as a user's lists (`lists:7`) or an import, are listed under
+`wanted_by` in the job's task. Until one of them joins or withdraws, that key is absent and the
+requester that queued the check is implied.
 """
 
 import json
@@ -20,6 +22,7 @@ from ppcfetch.checks.billing.steps import bill_successor
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.ends import stop_check
 from ppcfetch.checks.lifecycle.shared_check import (
+    BACK_TO_SCHEDULE,
     COMMAND,
     IMPORT,
     UNKNOWN,
@@ -38,10 +41,13 @@ def read_shared_checks(
     """Return who wants each of the checks, by default only of the active ones."""
     # One row per check, for `_parse_shared_check`.
     select_checks = t"""
-        SELECT id, job_id, reason, asked_by, also_wanted, payer,
+        SELECT id, job_id, reason,
+            asked_by,  -- who has started the check
+            payer,  -- who has taken over the billed searches
+            also_wanted,  -- whether any other background requester has joined
             task -> 'wanted_by' AS wanted_by,
             task -> 'confirmed_by' AS confirmed_by,  -- who has accepted the cost
-            task -> 'handover' ->> 'to' AS handed_to,  -- who has taken over the daily pages
+            task -> 'handover' ->> 'to' AS page_account,  -- who has taken over the pages
             task -> 'pages_per_day' AS pages_per_day,
             (task ? 'was_newest_page') IS true AS was_newest_page,
             -- If a mere visit to the page made the check urgent, `promoted_by` is the visitor, and
@@ -117,9 +123,7 @@ def leave_checks(
     unwanted = []
     background_by_job = {}
     for check in checks:
-        # Besides those who leave, some who stay cannot take over the cost.
-        cannot_pay = [*leaving, *check.joined_schedules()]
-        cannot_pay += unable_to_take_over(connection, check, cannot_pay)
+        cannot_pay = _requesters_that_cannot_pay(connection, check, leaving)
         if not check.is_wanted_by_others(cannot_pay):
             unwanted.append(check)
             continue
@@ -129,13 +133,21 @@ def leave_checks(
             background_by_job[check.job_id] = background
 
         payer = check.next_payer(cannot_pay)
-        returns_to_schedule = payer is not None and payer.account is None
-        if returns_to_schedule and check.was_newest_page:
+        if payer == BACK_TO_SCHEDULE and check.was_newest_page:
             # The schedule had asked for only one page, until a user took the check over.
             _limit_to_newest_page(connection, check.job_id)
         bill_successor(connection, check.without(cannot_pay), payer)
     _store_wanted_by(connection, background_by_job)
     return unwanted
+
+
+def _requesters_that_cannot_pay(
+    connection: Connection, check: SharedCheck, leaving: Collection[str]
+) -> list[str]:
+    """Return those who leave, and those who stay but cannot take over the cost."""
+    ruled_out = [*leaving, *check.schedules_that_cannot_pay()]
+    out_of_pages = unable_to_take_over(connection, check, ruled_out)
+    return ruled_out + out_of_pages
 
 
 def _limit_to_newest_page(connection: Connection, job_id: int) -> None:
@@ -155,6 +167,7 @@ def _store_wanted_by(connection: Connection, by_job: Mapping[int, Sequence[str]]
     """Replace the background requesters of each job, given by its ID."""
     if not by_job:
         return
+    # The mapping is sent as one JSON object, in which each job looks up its own ID.
     requesters = t"CAST({json.dumps(by_job)} AS jsonb) -> CAST(jobs.id AS text)"
     update_jobs = t"""
         UPDATE jobs SET task = task || jsonb_build_object('wanted_by', {requesters})
@@ -177,7 +190,7 @@ def _parse_shared_check(row: Row[Any]) -> SharedCheck:
     confirmed_by = row.confirmed_by or []
     agreed = [account for account in confirmed_by if account in valid_accounts]
 
-    # Both costs fall on whoever started the check, until somebody takes them over.
+    # Searches and pages are charged to whoever started the check, until somebody takes them over.
     first_account = str(row.asked_by or COMMAND)
     return SharedCheck(
         check_id=row.id,
@@ -187,8 +200,8 @@ def _parse_shared_check(row: Row[Any]) -> SharedCheck:
         background=_background_requesters(row),
         visitor=visitor,
         payer=row.payer or first_account,
-        agreed=tuple(agreed),
-        charged=row.handed_to or first_account,
+        agreed_accounts=tuple(agreed),
+        page_account=row.page_account or first_account,
         pages_per_day=row.pages_per_day,
         was_newest_page=row.was_newest_page,
     )
@@ -211,13 +224,17 @@ def _queued_by(row: Row[Any]) -> str | None:
 def _background_requesters(row: Row[Any]) -> tuple[str, ...]:
     if row.wanted_by is not None:
         return tuple(row.wanted_by)
+    return _implied_requesters(row)
 
+
+def _implied_requesters(row: Row[Any]) -> tuple[str, ...]:
+    """Return the background requesters of a job without `wanted_by`, as far as they are known."""
     requesters = []
     queued_by = _queued_by(row)
     if queued_by:
         requesters.append(queued_by)
 
-    # Without `wanted_by`, the check's row says at most that others have joined, but not who.
+    # The check's row says at most that others have joined, but not who.
     if queued_by == IMPORT:
         # `also_wanted` may come from a repeated import, which is the same requester.
         has_others = row.is_promoted_by_command

@@ -13,8 +13,9 @@ an index chosen while the table was tiny could later scan the whole domain.
 """
 
 from collections.abc import Callable, Sequence
+from datetime import datetime
 from string.templatelib import Template
-from typing import Any
+from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Engine
 
@@ -44,8 +45,22 @@ from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.postgres.kinds import SAVE_STEP, SELECT_SAVED_STEP, step_parameters
 from ppcfetch.verdicts.store import MARKED_OTHER
 
-type _Counts = tuple[int, int, int, int]
-"""`new`, `changed`, `found` and `barren` of `Progress`."""
+
+class _Counts(NamedTuple):
+    """The counts of `Progress`."""
+
+    new: int
+    changed: int
+    found: int
+    barren: int
+
+
+class _NewsThresholds(NamedTuple):
+    """What makes a newly found ad worth reporting; `_lock_domain` explains the fields."""
+
+    new_from: datetime
+    running_from: datetime
+    others: list[str]
 
 
 class PostgresPages:
@@ -93,14 +108,14 @@ class PostgresPages:
                 if checkpoint.ended:
                     close_checks(connection, [lease.job.id], saw_all=checkpoint.saw_all)
                     self._after_last_page(connection, domain)
-            counts = changes.new, changes.changed, check.found, check.barren
+            counts = _Counts(changes.new, changes.changed, check.found, check.barren)
             return _progress(lease, checkpoint, counts)
 
 
 def _lock_and_read(
     raw: RawConnection, task: CheckTask, ads: Sequence[Ad], step: dict[str, Any]
-) -> tuple[StoredPageData, Any] | None:
-    """Advance the job and lock the domain; return the stored data and the row of `_lock_domain`.
+) -> tuple[StoredPageData, _NewsThresholds] | None:
+    """Advance the job and lock the domain; return the stored data and the thresholds.
 
     Return None if the job's row no longer matches the lease.
     """
@@ -118,7 +133,8 @@ def _lock_and_read(
         names={row.advertiser_id: row.name for row in advertiser_rows},
         in_domain={row.advertiser_id for row in advertiser_rows if row.is_in_domain},
     )
-    return known, thresholds.fetchall()[0]
+    row = thresholds.fetchall()[0]
+    return known, _NewsThresholds(row.new_from, row.running_from, row.others)
 
 
 def _lock_domain(raw: RawConnection, task: CheckTask) -> Cursor:
@@ -206,7 +222,7 @@ def _read_logged_counts(raw: RawConnection, lease: Lease, step: dict[str, Any]) 
         row = send(raw, select_logged_page).fetchone()
     if row is None:
         raise LeaseLost(f"job {job.id} has been leased again or cancelled")
-    return row.new, row.changed, row.found, row.barren
+    return _Counts(row.new, row.changed, row.found, row.barren)
 
 
 def _insert_resumed_ads(
@@ -280,7 +296,7 @@ def _upsert_ads(raw: RawConnection, domain: str, changes: PageChanges) -> None:
 
 
 def _pending_ads(
-    changes: PageChanges, known: StoredPageData, thresholds: Any
+    changes: PageChanges, known: StoredPageData, thresholds: _NewsThresholds
 ) -> list[dict[str, Any]]:
     """Return the newly found ads that may be news, to be reported when the check ends.
 
