@@ -94,7 +94,7 @@ def import_list(  # noqa: PLR0913 - one for each option
     with open_domain_file(file, column) as parser, open_commands(settings) as services:
         warn_if_suspended(services)
         # The parser was made before the database was open. It can now look up stored domains.
-        parser.stored = services.imports.stored
+        parser.stored = services.imports.known_domains
 
         # The file is parsed while it is imported, unless a list's size or the cost must be known.
         entries: Iterable[ListEntry] = parser
@@ -124,7 +124,7 @@ def import_list(  # noqa: PLR0913 - one for each option
             request,
             imports=services.imports,
             publisher=services.publisher,
-            keep=target.save_batch,
+            save_batch=target.save_batch,
             dry_run=dry_run,
         )
         report, stop_reason = _run_with_progress(run_import, parser, quiet=as_json)
@@ -202,7 +202,7 @@ def _run_with_progress(
             bar.update(task, total=parser.line_count, completed=report.lines, line=report.lines)
 
         try:
-            run_import(told=on_progress)
+            run_import(on_progress=on_progress)
         except KeyboardInterrupt:
             return report, _INTERRUPTED
         except (Unavailable, NotAllowedNow, OSError) as error:

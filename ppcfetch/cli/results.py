@@ -71,7 +71,7 @@ def show(
     targets = [parse_target(domain) for domain in domains]
     with open_commands(load_settings()) as services:
         if file is not None:
-            targets += _domains_in_file(file, services.imports.stored)
+            targets += _domains_in_file(file, services.imports.known_domains)
         if every:
             rows = list(_all_overviews(services.catalogue))
         else:

@@ -35,7 +35,7 @@ def _unlist(
     action = audit_entry(AuditAction.RELIST if undo else AuditAction.UNLIST, reason)
     with open_commands(load_settings()) as services:
         has_changed = set_unlisted(services.writing, name, action, unlisted=not undo)
-        is_stored = bool(services.imports.stored([name]))
+        is_stored = bool(services.imports.known_domains([name]))
     if as_json:
         print_json({"domain": name.name, "unlisted": not undo})
     elif undo and has_changed:

@@ -127,7 +127,7 @@ def _request_batch(
     new_domains = [due.domain for due in batch if not due.plan.continues]
     if new_domains:
         with suppress(BudgetUsed):  # The domains that did not fit the allowance stay due.
-            results.append(bulk_checks.ask(new_domains, request))
+            results.append(bulk_checks.request_checks(new_domains, request))
             requested += len(new_domains)
 
     jobs: list[tuple[int, Pool]] = []

@@ -192,7 +192,7 @@ def _unpack_field(field: str) -> bytes:
 def _stored_domains(domains: Sequence[DomainName]) -> set[DomainName]:
     if not has_app_context():
         return set()
-    return services().imports.stored(domains)
+    return services().imports.known_domains(domains)
 
 
 def _too_many_domains() -> str:

@@ -144,7 +144,7 @@ def _render_preview(
     parts = parts or {"domains": draft}
     offers_columns = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
     # Count the recently checked domains (`fresh`) and unfinished checks (`active`); request none.
-    check_counts = services().imports.look(
+    check_counts = services().imports.count_skipped(
         draft.domains, user_actions().bulk_request(require_user().id)
     )
     role_conflicts: Sequence[DomainName] = ()

@@ -52,7 +52,7 @@ def read_remaining_cost(
         return None
     price = read_price(connection, check.domain.name, CheckDepth(), check)
     allowance = read_allowance(connection, quota, user_id, per_day)
-    # Searches beyond the default ceiling count against a further, monthly allowance.
+    # The monthly allowance, if one applies, covers only the searches beyond the default ceiling.
     left_below_default_ceiling = price.default_ceiling - job.searches
     return RemainingCost(
         price,

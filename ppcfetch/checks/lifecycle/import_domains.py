@@ -21,7 +21,10 @@ MAX_REFUSED = 1000
 
 @dataclass(frozen=True, slots=True)
 class ImportResult:
-    """The running totals of an import: how many input lines had each outcome."""
+    """The running totals of an import: how many input lines had each outcome.
+
+    The fields are the keys of `ppcfetch import --json`.
+    """
 
     lines: int = 0
     """The number of the last line that was processed."""
@@ -46,27 +49,28 @@ def import_domains(
     *,
     imports: BulkChecks,
     publisher: Publisher,
-    told: Callable[[ImportResult], None],
-    keep: Callable[[Sequence[DomainName]], object] = lambda _domains: None,
+    on_progress: Callable[[ImportResult], None],
+    save_batch: Callable[[Sequence[DomainName]], object] = lambda _domains: None,
     dry_run: bool = False,
 ) -> ImportResult:
     """Request a check of each domain that is not fresh or active.
 
-    `keep` is called with each batch's domains before they are requested. `told` is a progress
-    callback, which gets the totals after each batch. An interrupted import can safely be repeated.
+    `save_batch` is called with each batch's domains before they are requested, and `on_progress`
+    with the totals afterwards. An interrupted import can safely be repeated.
     Raises: DatabaseUnavailable.
     """
     totals, seen = ImportResult(), set[str]()
     remaining = iter(entries)
     while batch := list(islice(remaining, BATCH)):
         domains = _take_unseen_domains(batch, seen)
-        if not dry_run:
-            keep(domains)
-        # `ask` creates the checks, while `look` only counts the domains that would be skipped.
-        result = imports.look(domains, options) if dry_run else imports.ask(domains, options)
+        if dry_run:
+            result = imports.count_skipped(domains, options)
+        else:
+            save_batch(domains)
+            result = imports.request_checks(domains, options)
         totals = _add_batch(totals, batch, domains, fresh=result.fresh, active=result.active)
         publish_committed(publisher, result.jobs)
-        told(totals)
+        on_progress(totals)
     return totals
 
 
@@ -81,7 +85,7 @@ def request_domains(
     clients_first = sorted(domains, key=lambda domain: domain in options.rivals)
     entries = (ListEntry(number, domain) for number, domain in enumerate(clients_first, 1))
     return import_domains(
-        entries, options, imports=imports, publisher=publisher, told=lambda _report: None
+        entries, options, imports=imports, publisher=publisher, on_progress=lambda _report: None
     )
 
 

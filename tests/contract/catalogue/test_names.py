@@ -117,7 +117,9 @@ def test_a_requested_domain_is_stored_with_the_name_that_people_write(engine: En
     for domain in domains:
         PostgresChecks(engine, 10).request(CheckRequest(domain, CheckReason.COMMAND))
     more = [DomainName("xn--mnchen-3ya.example")]
-    BulkChecks(engine, 10).ask(more, BulkRequest(CheckReason.IMPORT, timedelta(0), "list"))
+    BulkChecks(engine, 10).request_checks(
+        more, BulkRequest(CheckReason.IMPORT, timedelta(0), "list")
+    )
 
     with engine.connect() as connection:
         titles = connection.execute(text("SELECT title FROM domains ORDER BY domain")).scalars()

@@ -109,8 +109,8 @@ def test_cancelling_a_list_ends_only_what_nobody_else_wants(postgres: RealRig) -
     one = lists.create(ann, "Shops", domains)
     for user, wanted in ((ann, domains[:500]), (ann, domains[500:]), (ben, domains[1:2])):
         wish = BulkRequest(CheckReason.IMPORT, DAY, list_requester(user))
-        postgres.imports.ask(wanted, wish)
-        postgres.imports.ask(wanted, wish)
+        postgres.imports.request_checks(wanted, wish)
+        postgres.imports.request_checks(wanted, wish)
     postgres.ask(domains[0].name, who=ben)
 
     cancelled = lists.cancel(one, ann)

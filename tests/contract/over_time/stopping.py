@@ -45,14 +45,14 @@ def delete_list_while_adding(site, rivals):
     address = create_list(site, site.ada, ["ads-7.example"])
     site.worker.work()
     imports = site.site.services.imports
-    ask = imports.ask
+    ask = imports.request_checks
 
     def delete_and_ask(domains, options):
         assert call_api(site.ada, "DELETE", address).status_code == 204
         return ask(domains, options)
 
-    imports.ask = delete_and_ask
+    imports.request_checks = delete_and_ask
     try:
         assert call_api(site.ada, "PATCH", address, add_rivals=rivals).status_code == 404
     finally:
-        del imports.ask
+        del imports.request_checks

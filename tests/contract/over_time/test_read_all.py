@@ -71,7 +71,9 @@ def by_api(site, **fields):
 
 
 def after_an_import_command(site):
-    site.postgres.imports.ask([DomainName(SHOP)], BulkRequest(CheckReason.IMPORT, DAY, "file"))
+    site.postgres.imports.request_checks(
+        [DomainName(SHOP)], BulkRequest(CheckReason.IMPORT, DAY, "file")
+    )
     on_its_page(site)
 
 

@@ -142,14 +142,14 @@ def test_the_schedule_skips_a_domain_that_is_unwatched_after_it_was_chosen(start
     site.watch([SMALL])
     site.worker.passes(DAY)
     imports = site.postgres.imports
-    ask, asked = imports.ask, []
+    ask, asked = imports.request_checks, []
 
     def unwatch_and_ask(domains, options):
         asked.extend(domains)
         site.ada.post(f"/domains/{SMALL}/unwatch")
         return ask(domains, options)
 
-    imports.ask = unwatch_and_ask
+    imports.request_checks = unwatch_and_ask
     site.schedule()
 
     assert (asked, site.states()) == ([DomainName(SMALL)], {})

@@ -97,6 +97,8 @@ def test_a_domain_that_is_being_read_is_not_due(postgres: RealRig) -> None:
     postgres.watches.add(postgres.person(7), SHOP)
     postgres.passes(DAY)
 
-    postgres.imports.ask([SHOP], BulkRequest(CheckReason.SCHEDULE, DAY, "schedule:7", asked_by=7))
+    postgres.imports.request_checks(
+        [SHOP], BulkRequest(CheckReason.SCHEDULE, DAY, "schedule:7", asked_by=7)
+    )
 
     assert list(postgres.watches.due(DAY, 10)) == []

@@ -22,7 +22,9 @@ SHOPS = [DomainName(f"shop-{number}.example") for number in range(6)]
 
 def queue(site, domains=(DOMAIN,), reason=CheckReason.IMPORT, owner=None):
     requester = list_requester(owner) if owner else f"import:{uuid4().hex}"
-    site.services.imports.ask(domains, BulkRequest(reason, timedelta(0), requester, asked_by=owner))
+    site.services.imports.request_checks(
+        domains, BulkRequest(reason, timedelta(0), requester, asked_by=owner)
+    )
 
 
 def submits(site, user=ADA, domain=DOMAIN):

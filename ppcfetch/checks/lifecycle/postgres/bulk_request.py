@@ -31,6 +31,7 @@ from ppcfetch.checks.lifecycle.check import (
 )
 from ppcfetch.checks.lifecycle.postgres.checks import POOLS, check_job
 from ppcfetch.checks.lifecycle.postgres.continuing import continue_for_watcher, stop_if_waiting
+from ppcfetch.checks.lifecycle.postgres.queue_position import move_jobs_ahead
 from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
 from ppcfetch.checks.lifecycle.postgres.shared_checks import (
     add_background_requester,
@@ -46,7 +47,8 @@ from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import enqueue_jobs
 
 _BULK_LOCK_SQL = t"hashtextextended('ppcfetch.bulk', 0)"
-"""The key of the advisory lock that requests share, from reading `wanted` until they commit."""
+"""The key of an advisory lock. Each request holds it in shared mode, from reading its wanted
+domains until it commits. So whoever gets it exclusively knows that earlier requests have ended."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,12 +93,13 @@ class BulkResult:
     """How many domains were fresh or already being checked, and the jobs to publish."""
 
     fresh: int
+    """The domains that were checked recently, or that the requester no longer wants."""
     active: int
     jobs: tuple[tuple[int, Pool], ...] = ()
     asking: int = 0
     """How many `active` checks have stopped at their ceiling, and ask for agreement to continue.
 
-    Only `BulkChecks.look` counts them.
+    Only `BulkChecks.count_skipped` counts them.
     """
 
 
@@ -123,26 +126,19 @@ def wait_for_bulk_requests(engine: Engine) -> None:
 class BulkChecks:
     """Stores bulk requests. The domains passed to a method must be distinct."""
 
-    def __init__(self, engine: Engine, window: int) -> None:
-        """`window` is how many jobs the queue admits (offers to workers) at a time, not an age."""
+    def __init__(self, engine: Engine, admission_window: int) -> None:
+        """`admission_window` is how many jobs the queue offers to the workers at a time."""
         self._engine = engine
-        self._admission_window = window
+        self._admission_window = admission_window
 
-    def ask(self, domains: Sequence[DomainName], options: BulkRequest) -> BulkResult:
+    def request_checks(self, domains: Sequence[DomainName], options: BulkRequest) -> BulkResult:
         """Create a check and its job for each domain that is neither fresh nor active.
 
         Raises: BudgetUsed, after committing the checks that fit the user's allowance.
         """
         with translate_db_errors(), self._engine.begin() as connection:
             wanted = _keep_wanted(connection, domains, options)
-            classified = _classify(connection, wanted, options)
-            if classified.active_check_ids:
-                # Join the active checks as a requester, so that they go on if others withdraw.
-                # A check can be cancelled until it is locked, so classify again after locking.
-                new_ids = _not_yet_joined(connection, classified.active_check_ids, options)
-                lock_requests(connection, new_ids)
-                classified = _classify(connection, wanted, options)
-                _join_checks(connection, classified.active_check_ids, options)
+            classified = _classify_and_join(connection, wanted, options)
 
             # Create as many checks as the user's daily allowance covers, at one page each.
             unchecked = classified.unchecked
@@ -169,8 +165,8 @@ class BulkChecks:
             jobs=jobs,
         )
 
-    def look(self, domains: Sequence[DomainName], options: BulkRequest) -> BulkResult:
-        """Count the fresh and active domains as `ask` would, without changing anything."""
+    def count_skipped(self, domains: Sequence[DomainName], options: BulkRequest) -> BulkResult:
+        """Count the fresh and active domains that a request would skip, and change nothing."""
         with translate_db_errors(), self._engine.connect() as connection:
             classified = _classify(connection, domains, options)
             active_ids = classified.active_check_ids
@@ -184,7 +180,7 @@ class BulkChecks:
     def resume(self, check: Check, user_id: int, options: BulkRequest) -> BulkResult:
         """Continue a stopped check for a user who has its domain checked regularly.
 
-        `options.ceilings` limits how much more it reads. As in `ask`, the result counts the domains
+        `options.ceilings` limits how much more it reads. As always, the result counts the domains
         for which no work was started: `active` is 1 if the check could not be continued.
         """
         ceiling = options.ceilings[check.domain]
@@ -208,7 +204,7 @@ class BulkChecks:
         with translate_db_errors(), self._engine.begin() as connection:
             stop_if_waiting(connection, check)
 
-    def stored(self, domains: Sequence[DomainName]) -> set[DomainName]:
+    def known_domains(self, domains: Sequence[DomainName]) -> set[DomainName]:
         """Return the given domains that are already in the database."""
         names = [domain.name for domain in domains]
         query = t"SELECT domain FROM domains WHERE domain = ANY(CAST({names} AS text[]))"
@@ -229,6 +225,21 @@ def _keep_wanted(
     """
     wanted_names = set(run_sql(connection, query).scalars())
     return [domain for domain in domains if domain.name in wanted_names]
+
+
+def _classify_and_join(
+    connection: Connection, domains: Sequence[DomainName], options: BulkRequest
+) -> _Classified:
+    """Classify the domains, and join their active checks, so that those go on if others leave."""
+    before_locking = _classify(connection, domains, options)
+    if not before_locking.active_check_ids:
+        return before_locking
+    lock_requests(connection, _not_yet_joined(connection, before_locking.active_check_ids, options))
+
+    # Until they were locked, checks could be cancelled or joined, so both are read again.
+    classified = _classify(connection, domains, options)
+    _join_checks(connection, classified.active_check_ids, options)
+    return classified
 
 
 def _classify(
@@ -284,55 +295,7 @@ def _join_checks(connection: Connection, check_ids: Sequence[int], options: Bulk
     new_ids = _not_yet_joined(connection, check_ids, options)
     record_allowance(connection, new_ids, options.pages_per_day)
     add_background_requester(connection, new_ids, background_requester(options.requester))
-    _move_jobs_ahead(connection, check_ids, options.requester)
-
-
-def _move_jobs_ahead(connection: Connection, check_ids: Sequence[int], requester: str) -> None:
-    """Move each shared job to the end of `requester`'s queue, if fewer jobs are ahead of it there.
-
-    Each requester has a queue of jobs, in which `turn` is the position. Say Ada's list of three
-    domains joins a check that is number 9,000 in the queue of an import. That job moves to Ada's
-    queue, so that she need not wait for the import.
-    """
-    move_jobs = t"""
-        WITH own_queue AS MATERIALIZED (
-            SELECT next_turn('bulk', {requester}, 0) AS first_free_turn, count(*) AS length
-            FROM jobs
-            WHERE pool = 'bulk' AND requester = {requester} AND state IN ('queued', 'running')
-        ), shared_jobs AS MATERIALIZED (
-            -- The jobs of the given checks that wait in other queues.
-            SELECT jobs.id, requester, turn
-            FROM fetches
-            JOIN jobs ON jobs.id = fetches.job_id
-            WHERE fetches.id = ANY(CAST({check_ids} AS bigint[])) AND pool = 'bulk'
-                AND jobs.state = 'queued' AND requester <> {requester}
-        ), other_queues AS MATERIALIZED (
-            -- The front of each such queue is computed once, because that may need a full scan.
-            SELECT requester, (
-                SELECT min(turn) FROM jobs
-                WHERE pool = 'bulk' AND requester = shared_jobs.requester
-                    AND state IN ('queued', 'running')
-            ) AS first_turn
-            FROM shared_jobs
-            GROUP BY requester
-        ), positions AS MATERIALIZED (
-            SELECT id,
-                turn - first_turn AS jobs_ahead_now,
-                row_number() OVER (ORDER BY id) - 1 AS shared_jobs_ahead
-            FROM shared_jobs
-            JOIN other_queues USING (requester)
-        ), gaining_jobs AS (
-            SELECT jobs.id, own_queue.first_free_turn + shared_jobs_ahead AS new_turn
-            FROM own_queue, positions JOIN jobs USING (id)
-            WHERE jobs_ahead_now > own_queue.length + shared_jobs_ahead
-                AND state = 'queued' AND pool = 'bulk'
-            FOR UPDATE OF jobs SKIP LOCKED
-        )
-        UPDATE jobs SET requester = {requester}, turn = gaining_jobs.new_turn
-        FROM gaining_jobs
-        WHERE jobs.id = gaining_jobs.id
-    """
-    run_sql(connection, move_jobs)
+    move_jobs_ahead(connection, check_ids, options.requester)
 
 
 def _create_checks(connection: Connection, domains: Sequence[str], options: BulkRequest) -> int:

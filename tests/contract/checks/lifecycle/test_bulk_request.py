@@ -47,7 +47,7 @@ def names(database: RealRig, answer: BulkResult) -> set[DomainName]:
 def test_fresh_and_active_domains_are_counted_and_the_others_requested(postgres: RealRig) -> None:
     domains = one_of_each(postgres)
 
-    answer = postgres.imports.ask(domains, an_import())
+    answer = postgres.imports.request_checks(domains, an_import())
 
     assert (answer.fresh, answer.active) == (1, 1)
     assert names(postgres, answer) == {NEW, FAILED, STALE}
@@ -56,7 +56,7 @@ def test_fresh_and_active_domains_are_counted_and_the_others_requested(postgres:
 def test_a_dry_run_counts_the_same_and_stores_nothing(postgres: RealRig) -> None:
     domains = one_of_each(postgres)
 
-    looks = [postgres.imports.look(domains, an_import()) for _ in range(2)]
+    looks = [postgres.imports.count_skipped(domains, an_import()) for _ in range(2)]
 
     assert looks == [BulkResult(fresh=1, active=1)] * 2
 
@@ -65,7 +65,7 @@ def test_a_dry_run_counts_the_same_and_stores_nothing(postgres: RealRig) -> None
 def test_each_requested_domain_gets_a_check_with_a_bulk_job(
     postgres: RealRig, reason: CheckReason
 ) -> None:
-    answer = postgres.imports.ask([NEW, STALE], an_import(reason))
+    answer = postgres.imports.request_checks([NEW, STALE], an_import(reason))
 
     jobs = [postgres.row(job_id) for job_id, _ in answer.jobs]
     assert {DomainName(job.subject) for job in jobs} == {NEW, STALE}
@@ -77,9 +77,9 @@ def test_each_requested_domain_gets_a_check_with_a_bulk_job(
 
 
 def test_a_repeated_import_finds_its_own_checks_and_adds_none(postgres: RealRig) -> None:
-    first = postgres.imports.ask([NEW, STALE], an_import())
+    first = postgres.imports.request_checks([NEW, STALE], an_import())
 
-    again = postgres.imports.ask([NEW, STALE], an_import())
+    again = postgres.imports.request_checks([NEW, STALE], an_import())
 
     assert (len(first.jobs), again) == (2, BulkResult(fresh=0, active=2))
     last = max(postgres.check_id(job_id) for job_id, _ in first.jobs)
@@ -90,7 +90,7 @@ def test_a_repeated_import_finds_its_own_checks_and_adds_none(postgres: RealRig)
 def test_jobs_that_are_not_admitted_wait_without_a_message(postgres: RealRig) -> None:
     domains = [DomainName(f"shop-{number}.example") for number in range(80)]
 
-    answer = postgres.imports.ask(domains, an_import())
+    answer = postgres.imports.request_checks(domains, an_import())
 
     assert 0 < len(answer.jobs) < len(domains)
     assert len(postgres.due.list_due_jobs(None, 200)) == len(answer.jobs)
@@ -127,7 +127,7 @@ def scans(postgres: RealRig, names: list[DomainName], request: BulkRequest) -> s
             found.update(scanned(cursor.fetchone()[0][0]["Plan"]))
 
     event.listen(postgres.engine, "before_cursor_execute", explained)
-    postgres.imports.ask(names, request)
+    postgres.imports.request_checks(names, request)
     event.remove(postgres.engine, "before_cursor_execute", explained)
     return found
 

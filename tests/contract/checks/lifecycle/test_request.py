@@ -157,7 +157,7 @@ def test_nobody_can_have_more_pages_read_in_a_day_than_the_budget(postgres: Real
     with pytest.raises(BudgetUsed, match="2 pages"):
         postgres.ask("three.example", who=7, pages_per_day=2)
     with pytest.raises(BudgetUsed):
-        BulkChecks(postgres.engine, 8).ask([DomainName("four.example")], wish)
+        BulkChecks(postgres.engine, 8).request_checks([DomainName("four.example")], wish)
 
     assert not postgres.ask("three.example", who=8, pages_per_day=1).joined
     postgres.passes(DAY)

@@ -96,7 +96,9 @@ def test_a_domain_that_is_pruned_while_it_is_requested_is_added_again(
     def ask() -> object:
         if reason is CheckReason.COMMAND:
             return postgres.ask(reason=reason)
-        return postgres.imports.ask([DomainName(SHOP)], BulkRequest(reason, DAY, requester="list"))
+        return postgres.imports.request_checks(
+            [DomainName(SHOP)], BulkRequest(reason, DAY, requester="list")
+        )
 
     postgres.run("INSERT INTO domains (domain) VALUES (:domain)", domain=SHOP)
     with postgres.engine.connect() as pruner:
