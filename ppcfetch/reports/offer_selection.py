@@ -97,8 +97,8 @@ class OfferSelection:
         # Only the first few steady offers can be among the top ones.
         top_steady_offers = t"""
             SELECT domain, topic, advertiser_id, first_day, is_owners, false AS has_ended,
-                last_ads AS ads, 'running' AS state, NULL AS news, is_offer AS is_listable,
-                NOT is_owners AS is_minor
+                last_ads AS ads, 'running' AS state, CAST(NULL AS jsonb) AS news,
+                is_offer AS is_listable, NOT is_owners AS is_minor
             FROM steady
             ORDER BY is_offer DESC, is_owners DESC, last_ads DESC, first_day DESC, domain, topic
             LIMIT {limit}
