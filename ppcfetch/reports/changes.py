@@ -146,7 +146,6 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     Args:
         names: The names to print instead of the rivals' own, by domain.
         in_detail: The rivals that get `main_row_limit` main rows and an expandable section.
-        with_volume_changes: Whether to report launches, stops and other volume changes.
         with_payers: Whether to report the volume changes of third-party advertisers too.
         with_feeds: Whether to sum up many price changes in one row.
         unticked: The keys of offers that the row of a launch must not quote.

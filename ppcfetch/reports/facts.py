@@ -17,12 +17,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.activity import Activity
 from ppcfetch.ad_volume.busiest import read_busiest
-from ppcfetch.ad_volume.comparison import (
-    Comparison,
-    compare,
-    compare_with_start,
-    is_short_period,
-)
+from ppcfetch.ad_volume.comparison import Comparison, compare, compare_with_start, is_short_period
 from ppcfetch.ad_volume.minimums import is_count_minimum
 from ppcfetch.ad_volume.store import read_activity, read_each_activity
 from ppcfetch.ad_volume.thresholds import HORIZON

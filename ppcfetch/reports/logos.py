@@ -8,12 +8,7 @@ from ppcfetch.errors import NotAllowedNow, PreviewUnreadable
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.reports.logo_picture import (
-    MAX_LOGO_PIXELS,
-    MAX_WEBP_PIXELS,
-    LogoPicture,
-    make_logo,
-)
+from ppcfetch.reports.logo_picture import MAX_LOGO_PIXELS, MAX_WEBP_PIXELS, LogoPicture, make_logo
 
 MAX_LOGO_BYTES = 4 * 2**20
 LOGO_RULE = _(

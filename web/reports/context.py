@@ -31,11 +31,7 @@ from web.rendering.facts import ShownFacts, axis_of_report, show_facts
 from web.rendering.uncharted import Uncharted
 from web.reports import dependencies
 from web.reports.chapters import chapters_of
-from web.reports.clauses import (
-    counted_dependencies,
-    quoted_dependencies,
-    row_clause,
-)
+from web.reports.clauses import counted_dependencies, quoted_dependencies, row_clause
 from web.reports.summary import describe_rivals_without_rows, key_of_figures, summarise
 
 _MAX_QUOTE_LENGTH = 50

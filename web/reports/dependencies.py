@@ -15,10 +15,7 @@ from ppcfetch.reports.brand_use import BrandUse
 from ppcfetch.reports.changes import ReportRow
 from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.offers import Offer
-from web.reports.clauses import (
-    opening_dependencies,
-    quoted_dependencies,
-)
+from web.reports.clauses import opening_dependencies, quoted_dependencies
 
 
 def of_rows(domain: DomainName, rows: Iterable[ReportRow]) -> str:

@@ -19,11 +19,7 @@ from ppcfetch.reports.changes import ReportRow
 from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.mention_rows import is_mention
 from web.rendering.facts import ShownFacts, describe_top_rival
-from web.reports.clauses import (
-    figures_clause,
-    opening_dependencies,
-    summary_clause,
-)
+from web.reports.clauses import figures_clause, opening_dependencies, summary_clause
 from web.reports.dependencies import of_brand_use
 
 _MAX_SUMMARY_RIVALS = 3
