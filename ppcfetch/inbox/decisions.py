@@ -44,6 +44,11 @@ class ReviewQuestion:
     """Whether the company probably just shares the brand's name; see `Suspect.is_namesake`."""
 
     @property
+    def main_finding(self) -> Finding:
+        """The finding about the company itself if there is one, or else about a domain of it."""
+        return self.findings[0]
+
+    @property
     def suggested(self) -> Review | None:
         """The most likely answer, or None if there is no basis for a suggestion."""
         if self.payer:
@@ -51,10 +56,9 @@ class ReviewQuestion:
                 return Review(self.payer.suggested)
             return None
 
-        main_finding = self.findings[0]
-        if main_finding.review is not Review.UNKNOWN:
+        if self.main_finding.review is not Review.UNKNOWN:
             return None  # The user has already answered.
-        account = main_finding.account
+        account = self.main_finding.account
         if account.verdict:
             return Review(account.verdict)
         if account.record.share:  # The company has run some of the domain's own ads.
@@ -85,8 +89,7 @@ class Decision:
         question = self.questions[0]
         if question.payer:
             return question.payer.label
-        main_finding = question.findings[0]
-        return main_finding.twin_name or main_finding.name
+        return question.main_finding.twin_name or question.main_finding.name
 
     @property
     def findings(self) -> Sequence[Finding]:
@@ -165,6 +168,7 @@ def with_example_ads(connection: Connection, rows: Sequence[Decision]) -> Sequen
     ads = _read_example_ads(connection, wanted_ads)
 
     advertiser_ids = [wanted.advertiser_id for wanted in wanted_ads]
+    # `other_domains_sql` omits the row's `domain`. An empty one omits none.
     advertised_domains_query = t"""
         SELECT advertiser_id, {other_domains_sql(t"wanted")} AS domains
         FROM (SELECT unnest(CAST({advertiser_ids} AS text[])) AS advertiser_id, '' AS domain) wanted
@@ -264,7 +268,7 @@ def _wanted_ad(row: Decision) -> _WantedAd:
     question = row.questions[0]
     is_look_alike = not row.company.advertiser_id
     if is_look_alike:
-        largest_advertiser = next(iter(question.findings[0].payers), "")
+        largest_advertiser = next(iter(question.main_finding.payers), "")
         return _WantedAd(row.company.name, largest_advertiser)
 
     if question.payer:

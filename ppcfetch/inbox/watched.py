@@ -102,11 +102,8 @@ def read_news_page(
     events = rank(with_roles(connection, user_id, [*events, *brand_events]))
 
     baseline = since
-    if starts_at_position and span.known_after is None:
-        # The selection has no start time, so the baseline is just before its earliest event.
-        baseline = read_now(connection)
-        if events:
-            baseline = min(event.known_at for event in events) - _MICROSECOND
+    if starts_at_position and span.known_after is None:  # The selection has no start time.
+        baseline = _time_before(connection, events)
 
     position = read_last_position(connection)
     if span.until is not None:
@@ -124,8 +121,18 @@ def read_news_page(
     )
 
 
+def _time_before(connection: Connection, events: Sequence[Event]) -> datetime:
+    """Return the moment just before the earliest event became known; now if there are none."""
+    if not events:
+        return read_now(connection)
+    return min(event.known_at for event in events) - _MICROSECOND
+
+
 def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Sequence[Event]:
-    """Return the user's news no older than `age`. A brand finding repeats each time it is found."""
+    """Return the user's news no older than `age`.
+
+    If a brand alert found ads of one company on three occasions, there are three events.
+    """
     span = EventFilter(known_after=read_now(connection) - age)
     brand_events = []
     for entry in read_brand_feed(connection, user_id, age, most=None):
@@ -160,6 +167,7 @@ def _read_by_domain(
         rows_to_show += rows[:_MAX_DOMAIN_EVENTS]
     shown_by_domain = group_events(with_details(connection, rows_to_show), lambda row: row.domain)
 
+    # Warn where a domain's ads are known only up to some day, so that later news may be missing.
     warning_by_domain = {}
     for warning in read_known_days(connection, domains, since.date(), date.max).warnings:
         if not warning.has_unknown_days:
@@ -181,9 +189,10 @@ def _read_by_domain(
         warning_text = ""
         if name in warning_by_domain:
             warning_text = warning_by_domain[name].describe(name, status.title)
+        new_ads = sum(row.new_ads for row in rows)  # So that the count agrees with the events.
         news.append(
             WatchedDomainNews(
-                status=replace(status, new=sum(row.new_ads for row in rows)),
+                status=replace(status, new=new_ads),
                 events=shown_by_domain.get(status.domain, ()),
                 more=sum(row.count for row in rows[_MAX_DOMAIN_EVENTS:]),
                 began=first_check_days.get(name),

@@ -19,12 +19,13 @@ from zoneinfo import ZoneInfo
 
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.days import archive_day
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, day_in_words, isolate_bidi, number, plural, with_one_full_stop
 from ppcfetch.news.sentences.descriptions import name_day
 from ppcfetch.notifications.draft import Draft
 from ppcfetch.notifications.frequency import Frequency, is_time_zone
 from ppcfetch.notifications.notice import MAX_NAMES, Notice
-from ppcfetch.watches.known_days import read_news_limits
+from ppcfetch.watches.known_days import NewsLimits, read_news_limits
 
 _SUBJECTS = {
     Frequency.WEEKLY: _("Your week: {}"),
@@ -41,7 +42,7 @@ class SubscriptionCoverage:
     """The time of the previous notification."""
     now: datetime
     zone: tzinfo = UTC
-    followed: int = 0  # The number of domains that the subscription covers.
+    followed_count: int = 0
     quiet_domains: int = 0
     """The number of domains that were checked and have no news."""
     quiet_advertisers: int = 0
@@ -76,7 +77,9 @@ class SubscriptionCoverage:
     @property
     def neutral_subject(self) -> str:
         """The subject line to use if no event is important enough to supply it."""
-        return _SUBJECTS[self.frequency].format(plural(self.followed, "{} company", "{} companies"))
+        return _SUBJECTS[self.frequency].format(
+            plural(self.followed_count, "{} company", "{} companies")
+        )
 
     @property
     def _checked_count(self) -> int:
@@ -123,7 +126,7 @@ class SubscriptionCoverage:
 
     def _describe_unchecked(self) -> str:
         """List the unchecked domains. If all were last checked on one day, name it only once."""
-        days: dict[str, str | None] = {}
+        days: dict[str, str | None] = {}  # By name: the day of the last check, or None if never.
         for name in self.unchecked:
             checked_at = self.last_checks.get(name, self.since)
             days[isolate_bidi(name)] = None
@@ -143,7 +146,7 @@ class SubscriptionCoverage:
         return _("Not checked yet: {}.").format(names)
 
     def _describe_checks(self) -> str:
-        count, checked = self.followed, self._checked_count
+        count, checked = self.followed_count, self._checked_count
         if not count:
             return _("There are no domains to tell you about yet.")
         if checked >= count:
@@ -181,7 +184,7 @@ def read_coverage(draft: Draft) -> SubscriptionCoverage:
     late = set(draft.watch_notes.late)
     mentioned = failing | with_news | late
     unchecked = set(followed.unchecked) - mentioned
-    unread = set(followed.unread) - mentioned
+    unread = set(followed.with_unread_text) - mentioned
 
     titles = read_titles(draft.connection, failing | unchecked | unread)
     zone = ZoneInfo("UTC")
@@ -191,7 +194,7 @@ def read_coverage(draft: Draft) -> SubscriptionCoverage:
         since=period.since,
         now=period.now,
         zone=zone,
-        followed=followed.total,
+        followed_count=followed.total,
         has_advertisers=followed.advertisers > 0,
         failing={titles[domain]: began for domain, began in followed.failing_since.items()},
         failing_known_until={
@@ -208,18 +211,7 @@ def read_coverage(draft: Draft) -> SubscriptionCoverage:
     not_quiet_advertisers = [domain for domain in not_quiet if domain.advertiser_id]
     quiet_advertisers = followed.advertisers - len(not_quiet_advertisers)
 
-    # Warn of any other domain whose news may be missing. A domain whose last check is given needs
-    # no warning, unless its checks have also missed ads (a gap), which that sentence does not say.
-    with_last_check_given = failing | late | unchecked
-    without_warning = with_last_check_given - set(followed.with_gap)
-    without_warning.update(followed.without_complete_check)
-    skipped_names = {domain.name for domain in without_warning}
-    limits = read_news_limits(
-        draft.connection,
-        [name for name in followed.names if name not in skipped_names],
-        archive_day(period.since),
-        archive_day(period.now),
-    )
+    limits = _read_limits(draft, with_last_check_given=failing | late | unchecked)
 
     frequency = subscription.choice.frequency
     if period.is_test:
@@ -235,6 +227,21 @@ def read_coverage(draft: Draft) -> SubscriptionCoverage:
         unread=sorted(titles[domain] for domain in unread),
         checked_with_news=len(with_news.difference(followed.unchecked)),
         frequency=frequency,
+    )
+
+
+def _read_limits(draft: Draft, *, with_last_check_given: set[DomainName]) -> NewsLimits:
+    """Return the warnings that news may be missing, for the domains that need one."""
+    followed = draft.followed
+    # "Not checked since 3 May" is warning enough, unless earlier checks have missed ads too.
+    without_warning = with_last_check_given - set(followed.with_gap)
+    without_warning.update(followed.without_complete_check)
+    skipped_names = {domain.name for domain in without_warning}
+    return read_news_limits(
+        draft.connection,
+        [name for name in followed.names if name not in skipped_names],
+        archive_day(draft.period.since),
+        archive_day(draft.period.now),
     )
 
 

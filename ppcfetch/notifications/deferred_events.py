@@ -35,18 +35,18 @@ from ppcfetch.notifications.scope import COVERED_DOMAINS
 
 def read_deferred_events(connection: Connection, subscription_id: int, viewer: int) -> list[Event]:
     """Return the events that the previous notification deferred, if they still apply."""
-    # One row per deferred event. For the end of an offer, `away_since` is the offer's last day.
+    is_end_of_offer = t"events.away_since IS NOT NULL"  # The column has the offer's last day.
+    offers_await_analysis = t"EXISTS (SELECT FROM offer_queue WHERE domain = events.domain)"
+    is_all_text_read = t"""EXISTS (
+        SELECT FROM phrase_rules JOIN domain_activity USING (domain)
+        WHERE domain = events.domain AND all_read_on >= checked_on  -- Up to the last check's day.
+    )"""
+    # One row per deferred event.
     deferred = t"""
         SELECT events.id,
             -- The offer may have returned in ads whose text has not been analysed yet.
-            events.away_since IS NOT NULL AND (
-                EXISTS (SELECT FROM offer_queue WHERE domain = events.domain)
-                OR NOT EXISTS (
-                    -- The text of all ads has been read up to the day of the last check.
-                    SELECT FROM phrase_rules JOIN domain_activity USING (domain)
-                    WHERE domain = events.domain AND all_read_on >= checked_on
-                )
-            ) AS may_have_returned
+            {is_end_of_offer} AND ({offers_await_analysis} OR NOT {is_all_text_read})
+                AS may_have_returned
         FROM subscriptions
         JOIN events ON events.id = ANY(subscriptions.held_events)
         WHERE subscriptions.id = {subscription_id}
@@ -56,7 +56,8 @@ def read_deferred_events(connection: Connection, subscription_id: int, viewer: i
                 > subscriptions.told_until - {LOOKBACK_DAYS:literal} * interval '1 day'
             -- The subscription still includes the domain.
             AND events.domain IN (SELECT domain FROM ({COVERED_DOMAINS}) followed)
-            -- An offer that was shown again after its "last" day had only paused.
+            -- An offer that was shown again after its "last" day had only paused. `offer_runs` has
+            -- the days of each offer, and the `topic` in the event's JSON identifies the offer.
             AND NOT EXISTS (
                 SELECT FROM offer_runs
                 WHERE domain = events.domain
@@ -104,8 +105,8 @@ def _is_unconfirmed_copy_change(event: Event) -> bool:
     if event.is_single_day:
         has_ended = bool(event.away_since)
         return not has_ended
-    # It gets no row of its own, because it seems to belong to a volume change or is uncertain.
-    return event.is_hidden
+    # A phrase that seems to belong to a launch or stop, or an ending that is still in doubt.
+    return event.is_side_effect or event.is_uncertain
 
 
 def select_arrivals_to_defer(connection: Connection, rows: Sequence[Event]) -> list[int]:

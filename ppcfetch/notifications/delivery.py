@@ -48,12 +48,12 @@ _MAX_DOUBLINGS = 10  # Keeps the uncapped delay from overflowing.
 
 @dataclass(frozen=True, slots=True)
 class _Progress:
-    """How much of a subscription's news one notification has dealt with."""
+    """What a subscription's columns become once a notification has been sent."""
 
-    until: datetime
-    position: int | None  # Of the last event. Some notices in queued jobs have none.
+    told_until: datetime
+    told_position: int | None  # None for a notice that an older release stored without it.
     deferred_ids: Sequence[int]  # The events that are kept for a later notification.
-    watch_position: int = 0  # Of the last report about a watch.
+    told_notice: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,6 +113,7 @@ def send_notification(
     task = run.lease.job.task
     with translate_db_errors(), database.connect() as connection:
         subscription = read_subscription(connection, task["subscription"])
+    # A paused subscription has no `next_at`. Its user may still ask for a test.
     if subscription is None or (subscription.next_at is None and not task["test"]):
         steps.save(run, {}, ended=True)
         return
@@ -120,7 +121,8 @@ def send_notification(
     # receiver. One client's channel would otherwise get the news that was written for another's.
     saved = run.lease.job.checkpoint
     audience = {"list": subscription.choice.list_id, "is_program": subscription.is_json_webhook}
-    if "notice" not in saved or saved.get("audience", audience) != audience:
+    saved_audience = saved.get("audience", audience)  # An older release saved none.
+    if "notice" not in saved or saved_audience != audience:
         prepared = prepare_notification(database, subscription, is_test=task["test"])
         if prepared.notice is None:
 
@@ -157,10 +159,10 @@ def _send_saved_notice(
     progress = None  # A test leaves the news unreported.
     if not is_test:
         progress = _Progress(
-            until=datetime.fromisoformat(checkpoint["until"]),
-            position=notice.position,
+            told_until=datetime.fromisoformat(checkpoint["until"]),
+            told_position=notice.position,
             deferred_ids=checkpoint.get("held", ()),
-            watch_position=notice.watch_position,
+            told_notice=notice.watch_position,
         )
     if since := subscription.mail_failing_since:
         note = _("This site could not send you e-mail from {} until now.").format(
@@ -200,16 +202,7 @@ def _handle_failure(
     is_our_fault = False
     if subscription.channel is Channel.MAIL:
         with translate_db_errors(), database.begin() as connection:
-            select_job = t"SELECT created_at FROM jobs WHERE id = {job.id}"
-            queued_at = run_sql(connection, select_job).one().created_at
-            is_our_fault = not is_recipients_fault(connection, error, queued_at)
-            record_outage = t"""
-                UPDATE subscriptions
-                SET mail_failing_since =
-                    CASE WHEN {is_our_fault} THEN coalesce(mail_failing_since, now()) END
-                WHERE id = {subscription.id}
-            """
-            run_sql(connection, record_outage)
+            is_our_fault = _record_mail_failure(connection, subscription.id, job.id, error)
 
     # Only the subscriber can fix a broken receiver, so pause the subscription and end the job
     # normally, which raises no operator alarm. The news stays unreported.
@@ -228,6 +221,26 @@ def _handle_failure(
     raise MessageNotSent(problem, retry_after=delay) from error
 
 
+def _record_mail_failure(
+    connection: Connection,
+    subscription_id: int,
+    job_id: int,
+    error: MessageNotSent | MessageRefused,
+) -> bool:
+    """Return whether the site's mail server is to blame, and if so record since when it fails."""
+    select_job = t"SELECT created_at FROM jobs WHERE id = {job_id}"
+    queued_at = run_sql(connection, select_job).one().created_at
+    is_our_fault = not is_recipients_fault(connection, error, queued_at)
+    record_outage = t"""
+        UPDATE subscriptions
+        SET mail_failing_since =
+            CASE WHEN {is_our_fault} THEN coalesce(mail_failing_since, now()) END
+        WHERE id = {subscription_id}
+    """
+    run_sql(connection, record_outage)
+    return is_our_fault
+
+
 def _clear_problem(connection: Connection, subscription_id: int, *, was_sent: bool) -> None:
     update = t"""
         UPDATE subscriptions
@@ -241,22 +254,22 @@ def _clear_problem(connection: Connection, subscription_id: int, *, was_sent: bo
 
 def _mark_reported(connection: Connection, subscription_id: int, progress: _Progress) -> None:
     """Advance a subscription, so that its next notification begins where this one has ended."""
-    position = progress.position
+    position = progress.told_position
     if position is None:
-        position = _read_position_at(connection, subscription_id, progress.until)
+        position = _read_position_at(connection, subscription_id, progress.told_until)
     advance_news = t"""
         UPDATE subscriptions
-        SET told_until = {progress.until},
+        SET told_until = {progress.told_until},
             told_position = greatest(told_position, {position}),
-            -- An upgrade can add domains, whose news up to `skipped_until` must not be sent. Once
-            -- the notifications have passed that time, the list of those domains is emptied.
+            -- `skipped_domains` were added to the subscription by an upgrade, and their news before
+            -- `skipped_until` is not sent. The list is of no more use once that time is reported.
             skipped_domains =
-                CASE WHEN {progress.until} < skipped_until THEN skipped_domains ELSE '{{}}' END
+                CASE WHEN {progress.told_until} < skipped_until THEN skipped_domains ELSE '{{}}' END
         WHERE id = {subscription_id}
     """
     run_sql(connection, advance_news)
     advance_watch_reports = t"""
-        UPDATE subscriptions SET told_notice = greatest(told_notice, {progress.watch_position})
+        UPDATE subscriptions SET told_notice = greatest(told_notice, {progress.told_notice})
         WHERE id = {subscription_id}
     """
     run_sql(connection, advance_watch_reports)

@@ -47,7 +47,7 @@ class Draft:
     @property
     def reported_domains(self) -> list[DomainName]:
         """The domains with something to report, most important first. Brand news does not count."""
-        ranked = [item.event.domain for item in self.items if item.event.kind is not Kind.BRAND]
+        ranked = [item.row.domain for item in self.items if item.row.kind is not Kind.BRAND]
         return list(dict.fromkeys([*ranked, *self.third_parties]))
 
     @property

@@ -5,7 +5,8 @@ the job that sends it, and moves the subscription's due time, `next_at`, to the 
 happen in one transaction. While a job is being retried, its subscription gets no second job; news
 that arrives meanwhile goes into the next notification.
 
-The package's docstring explains the columns `rhythm`, `told_position` and `told_until`.
+In `subscriptions`, `rhythm` is the chosen frequency. `told_position` is the serial number of the
+last event reported, and `told_until` is the time up to which news has been reported.
 """
 
 from collections.abc import Sequence
@@ -64,18 +65,19 @@ def _queue_due_jobs(connection: Connection) -> int:
     is_any_at_once = any(candidate.frequency == Frequency.AT_ONCE for candidate in candidates)
     checks_stopped = is_any_at_once and bool(why_checks_stopped(connection))
     actions = {}
-    to_update, quiet = [], []
+    to_send_or_delay = []  # A digest is delayed a little if checks of its domains are running.
+    idle = []  # These have had no news for a day.
     for candidate in candidates:
         action = decide(candidate, facts[candidate.id], has_stopped=checks_stopped)
         actions[candidate.id] = action
         if action is not DueAction.NOTHING:
-            to_update.append(candidate)
+            to_send_or_delay.append(candidate)
         if is_quiet(candidate, facts[candidate.id]):
-            quiet.append(candidate)
+            idle.append(candidate)
 
     # Apply the decisions, but only to subscriptions that nobody has changed meanwhile.
-    locked = _lock_unchanged(connection, to_update)
-    _skip_quiet_days(connection, quiet)
+    locked = _lock_unchanged(connection, to_send_or_delay)
+    _mark_idle_as_reported(connection, idle)
     queued_count = 0
     for row in locked:
         if actions[row.id] is DueAction.BEGIN_WAITING:
@@ -105,15 +107,15 @@ def _lock_unchanged(connection: Connection, candidates: Sequence[Candidate]) -> 
     return run_sql(connection, unchanged).all()
 
 
-def _skip_quiet_days(connection: Connection, quiet: Sequence[Candidate]) -> None:
+def _mark_idle_as_reported(connection: Connection, idle: Sequence[Candidate]) -> None:
     """Mark subscriptions without news as reported up to now, unless they have changed meanwhile.
 
     Otherwise, a domain added after months without news would bring the news of all those months.
     """
-    if not quiet:
+    if not idle:
         return
-    versions = [candidate.version for candidate in quiet]
-    newest_event = quiet[0].last_position  # It is the same for all candidates.
+    versions = [candidate.version for candidate in idle]
+    newest_event = idle[0].last_position  # It is the same for all candidates.
     mark_reported = t"""
         UPDATE subscriptions
         SET told_until = now(), told_position = greatest(told_position, {newest_event})
@@ -142,7 +144,8 @@ def _repair_future_times(connection: Connection) -> None:
         JOIN users ON users.id = user_id,
         clock_timestamp() AS clock (now),
         LATERAL (
-            -- A week or a day has an extra hour when daylight saving ends.
+            -- The next notification is more than one interval away. A week or a day has an extra
+            -- hour when daylight saving ends.
             SELECT next_at > clock.now + CASE rhythm
                 WHEN 'weekly' THEN interval '169 hours'
                 WHEN 'daily' THEN interval '25 hours'
@@ -188,7 +191,8 @@ def _promote_stranded_jobs(connection: Connection) -> None:
             AND (
                 EXISTS (SELECT FROM pauses WHERE pool = 'bulk')
                 OR (
-                    -- The two pools have live workers, but all of them are interactive.
+                    -- All live workers are interactive. With none at all, this is null: nobody
+                    -- could run the job in either pool.
                     SELECT bool_and(consumer LIKE 'interactive.%') FROM workers
                     WHERE expires_at > now() AND consumer ~ '^(bulk|interactive)[.]'
                 )

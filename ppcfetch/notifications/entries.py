@@ -32,19 +32,19 @@ _DOT_IN_DOMAIN_PATTERN = re.compile(r"(?<=\w)\.(?=[^\W\d]{2})")
 
 def to_entry(item: ShownItem) -> NoticeEntry:
     """Return an item's entry, with a link to review its advertiser if that is needed."""
-    event, line = item.event, item.line
+    row, line = item.row, item.line
     link_text, ending = line.subject, line.suffix
-    path = line.path or path_of(event)
+    path = line.path or path_of(row)
     review_link = None
-    is_unreviewed = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None
-    if isinstance(event.finding, BrandNews):  # Somebody else uses the user's brand.
+    is_unreviewed = row.kind is Kind.ADVERTISER_ACTIVE and row.verdict is None
+    if isinstance(row.finding, BrandNews):  # Somebody else uses the user's brand.
         link_text = defang(link_text)
-        ending = f" {event.finding.claim}"
-        if event.finding.quote:
-            ending += f": “{isolate_bidi(defang(event.finding.quote.text))}”"
-        path = findings_path(event.finding)
-    elif is_unreviewed and not item.is_rival and not event.domain.advertiser_id:
-        verdict_path = f"{path_of(event)}/verdicts/{event.advertiser_id}"
+        ending = f" {row.finding.claim}"
+        if row.finding.quote:
+            ending += f": “{isolate_bidi(defang(row.finding.quote.text))}”"
+        path = findings_path(row.finding)
+    elif is_unreviewed and not item.is_rival and not row.domain.advertiser_id:
+        verdict_path = f"{path_of(row)}/verdicts/{row.advertiser_id}"
         review_link = NoticeLink(_("Whose account is it?"), verdict_path)
     if line.is_doubted:
         ending += DOUBT_MARK
@@ -62,7 +62,7 @@ def to_entry(item: ShownItem) -> NoticeEntry:
         evidence=supporting_text(item),
         label=line.label,
         path=path,
-        place=isolate_bidi(event.title),
+        place=isolate_bidi(row.title),
         action=review_link,
         is_warning=line.is_warning,
     )
@@ -70,28 +70,28 @@ def to_entry(item: ShownItem) -> NoticeEntry:
 
 def with_domain(item: ShownItem, entry: NoticeEntry) -> str:
     """Return an entry's text, adding the domain unless the text already names the company."""
-    if is_routine(item.event):
+    if is_routine(item.row):
         beginning = replace(entry, rest="")
-        if item.event.domain.advertiser_id:
+        if item.row.domain.advertiser_id:
             return _("{} by {}").format(beginning, entry.place) + entry.rest
         return _("{} for {}").format(beginning, entry.place) + entry.rest
-    if entry.is_sentence or item.line.subject == item.event.title:
+    if entry.is_sentence or item.line.subject == item.row.title:
         return str(entry)
     return f"{entry} ({entry.place})"
 
 
 def supporting_text(item: ShownItem) -> str:
     """Return the line below a sentence: quoted ad text, related events, ad count and domain."""
-    event, line = item.event, item.line
+    row, line = item.row, item.line
     if not line.is_sentence:
         return ""
     details = [line.evidence]
-    if not event.copy_change:
+    if not row.copy_change:
         details.append(line.folded_label)  # Counts the related events, such as "42 wordings".
     if line.note:
-        details.append(format_change_ads(event))
-    if event.title not in line.sentence:
-        details.append(isolate_bidi(event.title))
+        details.append(format_change_ads(row))
+    if row.title not in line.sentence:
+        details.append(isolate_bidi(row.title))
     return " · ".join(detail for detail in details if detail)
 
 

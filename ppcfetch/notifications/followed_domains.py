@@ -42,7 +42,7 @@ class FollowedDomains:
     with_gap: Sequence[DomainName]
     """Their checks have missed some of their ads."""
     without_complete_check: Sequence[DomainName]
-    unread: Sequence[DomainName]
+    with_unread_text: Sequence[DomainName]
     """They were checked, but some text of their ads is not read yet."""
     unchecked: Mapping[DomainName, datetime | None]
     """They were not checked in the period. The value is the time of their last check, if any."""
@@ -68,7 +68,7 @@ def read_followed(
         with_events=_domains(summary.with_events),
         with_gap=_domains(summary.with_gap),
         without_complete_check=_domains(summary.without_complete_check),
-        unread=_domains(summary.unread),
+        with_unread_text=_domains(summary.checked_with_unread_text),
         unchecked=dict(zip(_domains(summary.unchecked), summary.last_checks or (), strict=True)),
         failing_since={
             status.domain: status.failing_since for status in statuses if status.failing_since
@@ -96,7 +96,7 @@ def _read_summary(connection: Connection, subscription: Subscription, period: Pe
             array_agg(domain) FILTER (
                 WHERE last_check > {period.since}
                     AND domain IN (SELECT domain FROM with_unread_text)
-            ) AS unread,
+            ) AS checked_with_unread_text,
             ARRAY(
                 SELECT domain FROM followed
                 WHERE EXISTS (

@@ -42,7 +42,7 @@ from ppcfetch.notifications.notice import (
 class NotificationItem:
     """A row of news, or an introduction, that a notification may show or only count."""
 
-    event: NewsRow
+    row: NewsRow
     list_name: str = ""
     """Empty for a domain in none of the user's watched lists."""
     is_introduction: bool = False
@@ -51,9 +51,9 @@ class NotificationItem:
     @property
     def shared_label(self) -> str:
         """The label of the row shared with similar items; empty if the item has its own row."""
-        if self.is_introduction and not is_warning(self.event):
+        if self.is_introduction and not is_warning(self.row):
             return _("Who pays for ads to these sites, for you to review")
-        if is_routine(self.event):
+        if is_routine(self.row):
             return _("New ads")
         return ""
 
@@ -62,7 +62,7 @@ class NotificationItem:
 class ShownItem(NotificationItem):
     """An item that the notification shows, with its details and its text."""
 
-    event: DetailedRow
+    row: DetailedRow
     line: EventText
     is_rival: bool
     """Whether the user follows the domain only as a rival, whose advertisers need no review."""
@@ -71,7 +71,7 @@ class ShownItem(NotificationItem):
 def with_item_text(
     item: NotificationItem, row: DetailedRow, now: datetime, *, is_rival: bool = False
 ) -> ShownItem:
-    """Write the text of an item. `row` is the item's event with its details."""
+    """Write the text of an item. `row` is the item's row with its details."""
     line = describe_row(row, now)
     if item.is_introduction and (label := item.shared_label):
         suffix = _(" runs {} for {}, and is not reviewed yet").format(
@@ -79,7 +79,7 @@ def with_item_text(
         )
         line = replace(line, prefix="", suffix=suffix, label=label)
     return ShownItem(
-        event=row,
+        row=row,
         list_name=item.list_name,
         is_introduction=item.is_introduction,
         line=line,
@@ -93,17 +93,20 @@ def select_items(ranked: Iterable[NotificationItem]) -> list[NotificationItem]:
     Minor changes get no row, and ordinary new ads get one only if there is no update.
     """
     items = list(ranked)
-    top_rows, _others = split_biggest(item.event for item in items if not item.is_introduction)
+    top_rows, _others = split_biggest(item.row for item in items if not item.is_introduction)
     # Rows cannot be hashed, so they are recognised by their identity.
     top_ids = {id(row) for row in _without_lesser_offers(top_rows)}
-    updates = [item for item in items if item.is_introduction or id(item.event) in top_ids]
+    updates = [item for item in items if item.is_introduction or id(item.row) in top_ids]
     if updates:
         return _within_limits(updates)
-    return _within_limits(item for item in items if is_routine(item.event))
+    return _within_limits(item for item in items if is_routine(item.row))
 
 
 def _within_limits(items: Iterable[NotificationItem]) -> list[NotificationItem]:
-    """Take up to `MAX_DOMAINS` items per label, and `MAX_NAMES` per shared row of one list."""
+    """Take up to `MAX_DOMAINS` items of each type: with own rows, routine, and introductions.
+
+    The last two share rows, such as "New ads: Oak +3; Elm +1", of at most `MAX_NAMES` items each.
+    """
     chosen = []
     items_by_label = Counter[str]()  # Items with a row of their own have the label "".
     names_by_row = Counter[tuple[str, str]]()
@@ -143,7 +146,7 @@ def _is_small_copy_change(row: Event) -> bool:
 
 def describe_minor_news(left_out: Sequence[NewsRow]) -> str:
     """Return a sentence that counts the omitted minor changes and new ads, or "" if none."""
-    counts = count_rows([event for event in left_out if not is_update(event)])
+    counts = count_rows([row for row in left_out if not is_update(row)])
     if not counts:
         return ""
     return _("Your inbox also has {}.").format(counts)
@@ -151,7 +154,7 @@ def describe_minor_news(left_out: Sequence[NewsRow]) -> str:
 
 def describe_left_out(items: Sequence[NotificationItem]) -> Iterator[str]:
     """Yield sentences that count the omitted `items`: introductions, and updates per list."""
-    introductions = [item.event for item in items if item.is_introduction]
+    introductions = [item.row for item in items if item.is_introduction]
     warnings = sum(map(is_warning, introductions))
     unreviewed = len(introductions) - warnings
     if warnings:
@@ -162,9 +165,9 @@ def describe_left_out(items: Sequence[NotificationItem]) -> Iterator[str]:
             "{} more advertiser is not reviewed.",
             "{} more advertisers are not reviewed.",
         )
-    updates = [item for item in items if is_update(item.event) and not item.is_introduction]
+    updates = [item for item in items if is_update(item.row) and not item.is_introduction]
     lists = Counter(item.list_name or _("Not in a list") for item in updates)
-    if len(lists) > 1:
+    if len(lists) > 1:  # With one list, the link "See 5 more updates" says it all.
         names = [f"{isolate_bidi(name)} ({number(count)})" for name, count in lists.items()]
         if len(names) > MAX_DOMAINS:
             more = plural(len(names) - MAX_DOMAINS, "{} more list", "{} more lists")

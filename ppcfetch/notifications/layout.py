@@ -3,7 +3,7 @@
 For example, Monday's e-mail opens with "Oak launched 25 ads on 15 May", followed by one of those
 ads and a link to all of them. The other news follows in a section for each of the user's lists.
 
-An *item* is one row of news (`item.event`) with its text (`item.line`). The *lead* is the item that
+An *item* is one row of news (`item.row`) with its text (`item.line`). The *lead* is the item that
 the notification opens with. A *routine* item only reports new ads. A *finding* is a brand alert's
 report that somebody else uses the user's brand.
 """
@@ -63,10 +63,10 @@ _KEYWORD_PATTERN = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
 
 def has_lead(items: Sequence[NotificationItem], *, is_digest: bool) -> bool:
     """Return whether any item can be the lead. Routine items lead no daily or weekly digest."""
-    events = [item.event for item in items]
-    if all(map(is_minor, events)):
+    rows = [item.row for item in items]
+    if all(map(is_minor, rows)):
         return False
-    return not (is_digest and all(map(is_routine, events)))
+    return not (is_digest and all(map(is_routine, rows)))
 
 
 def lay_out(items: Sequence[ShownItem], left_out: int = 0, *, is_digest: bool = False) -> Notice:
@@ -80,10 +80,10 @@ def lay_out(items: Sequence[ShownItem], left_out: int = 0, *, is_digest: bool = 
     first = items[0]
     leads = _choose_leads(items)
 
-    subject_item = leads[-1]
+    subject_item = leads[-1]  # The second lead if there is one, or else the first.
     other_updates = left_out
     for item in items:
-        if item is not subject_item and not item.is_introduction and is_update(item.event):
+        if item is not subject_item and not item.is_introduction and is_update(item.row):
             other_updates += 1
     subject = write_subject_line(subject_item)
     if other_updates:
@@ -94,7 +94,7 @@ def lay_out(items: Sequence[ShownItem], left_out: int = 0, *, is_digest: bool = 
         _base_notice(items, leads, left_out),
         subject=subject,
         lead=" ".join(sentences),
-        is_warning=is_warning(first.event),
+        is_warning=is_warning(first.row),
         ad=_lead_ad(first),
         evidence=supporting_text(first),
         links=_lead_links(first, items),
@@ -105,7 +105,7 @@ def lay_out(items: Sequence[ShownItem], left_out: int = 0, *, is_digest: bool = 
 def _choose_leads(items: Sequence[ShownItem]) -> list[ShownItem]:
     """Return the first item and, if it only repeats a warning, the top first-time report too."""
     first = items[0]
-    is_repeated_warning = is_warning(first.event) and not _is_first_report(first)
+    is_repeated_warning = is_warning(first.row) and not _is_first_report(first)
     if is_repeated_warning:
         for item in items:
             if _is_first_report(item):
@@ -118,7 +118,7 @@ def _base_notice(items: Sequence[ShownItem], leads: Sequence[ShownItem], left_ou
     advertiser_ids = set()
     for item in items:
         # Advertiser IDs begin with "AR". A followed advertiser has its ID in place of a domain.
-        for name in (item.event.advertiser_id, item.event.domain.name):
+        for name in (item.row.advertiser_id, item.row.domain.name):
             if name and name.startswith("AR"):
                 advertiser_ids.add(name)
     notes = []
@@ -139,15 +139,16 @@ def _base_notice(items: Sequence[ShownItem], leads: Sequence[ShownItem], left_ou
 
 def _is_first_report(item: ShownItem) -> bool:
     """Return whether an item reports a third party or a takedown of ads for the first time."""
-    event = item.event
-    if isinstance(event.finding, BrandNews):
-        return event.finding.is_first
-    is_third_party = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict in _THIRD_PARTY_VERDICTS
-    return (is_third_party or event.kind is Kind.TAKEN_DOWN) and not item.is_introduction
+    row = item.row
+    if isinstance(row.finding, BrandNews):
+        return row.finding.is_first
+    is_third_party = row.kind is Kind.ADVERTISER_ACTIVE and row.verdict in _THIRD_PARTY_VERDICTS
+    return (is_third_party or row.kind is Kind.TAKEN_DOWN) and not item.is_introduction
 
 
 def _lead_sentence(lead: ShownItem, *, opening_list: str) -> str:
     """Return a lead's sentence. It names its list unless that is `opening_list`, named already."""
+    # An entry's own ending may have the mark of doubt, which here must follow the full stop.
     entry = replace(to_entry(lead), rest=lead.line.suffix)
     sentence = with_one_full_stop(f"{with_domain(lead, entry)}.")
     if lead.line.is_doubted:
@@ -159,36 +160,40 @@ def _lead_sentence(lead: ShownItem, *, opening_list: str) -> str:
 
 def _lead_links(lead: ShownItem, items: Sequence[ShownItem]) -> tuple[NoticeLink, ...]:
     """Return the links below the opening sentence: to its ads, and to any review that it needs."""
-    event = lead.event
-    if isinstance(event.finding, BrandNews):
-        same_domain = [item.event for item in items if item.event.domain == event.domain]
-        return (_finding_link(event.finding, same_domain),)
+    row = lead.row
+    if isinstance(row.finding, BrandNews):
+        same_domain = [item.row for item in items if item.row.domain == row.domain]
+        return (_finding_link(row.finding, same_domain),)
     entry = to_entry(lead)
-    if lead.line.advertiser_id and event.ads:
-        label = _("See the {}").format(count_ads(event.ads + event.later_ads))
-    elif event.volume_change:
-        label = _("See the ads")
-    elif event.example_ads and not is_routine(event) and not is_price_feed(event):
-        label = _("See the ad")
-    elif event.domain.advertiser_id:
-        label = _("See the advertiser")
-    else:
-        label = _("See the domain")
-    links = [NoticeLink(label, entry.path)]
+    links = [NoticeLink(_lead_link_label(lead), entry.path)]
     if entry.action:
         links.append(entry.action)
-    for merged_event in event.parts:
-        if isinstance(merged_event.finding, BrandNews):
-            links.append(NoticeLink(_("Review the findings"), findings_path(merged_event.finding)))
+    for part in row.parts:
+        if isinstance(part.finding, BrandNews):
+            links.append(NoticeLink(_("Review the findings"), findings_path(part.finding)))
     return tuple(links)
 
 
-def _finding_link(lead: BrandNews, domain_events: Sequence[Event]) -> NoticeLink:
+def _lead_link_label(lead: ShownItem) -> str:
+    """Name what the lead's link opens: several ads, one ad, or an advertiser's or domain's page."""
+    row = lead.row
+    if lead.line.advertiser_id and row.ads:
+        return _("See the {}").format(count_ads(row.ads + row.later_ads))
+    if row.volume_change:
+        return _("See the ads")
+    if row.example_ads and not is_routine(row) and not is_price_feed(row):
+        return _("See the ad")
+    if row.domain.advertiser_id:
+        return _("See the advertiser")
+    return _("See the domain")
+
+
+def _finding_link(lead: BrandNews, domain_rows: Sequence[Event]) -> NoticeLink:
     """Link to a rival's ad, or to the brand's findings, preferring those that need a review."""
     if lead.rival:
         return NoticeLink(_("See the ad"), lead.path)
-    for event in domain_events:
-        finding = event.finding
+    for row in domain_rows:
+        finding = row.finding
         if (
             isinstance(finding, BrandNews)
             and finding.review is Review.UNKNOWN
@@ -215,8 +220,8 @@ def _sections(items: Sequence[ShownItem], leads: Sequence[ShownItem]) -> tuple[N
             is_lead = any(item is lead for lead in leads)
             label = item.shared_label
             if label and not is_lead:
-                row = shared_rows.get(label, SharedRow(label, (), rank))
-                shared_rows[label] = replace(row, links=(*row.links, _shared_link(item)))
+                shared = shared_rows.get(label, SharedRow(label, (), rank))
+                shared_rows[label] = replace(shared, links=(*shared.links, _shared_link(item)))
             else:
                 entries.append(replace(to_entry(item), rank=rank, is_lead=is_lead))
         title = isolate_bidi(list_name) or default_title
@@ -225,23 +230,25 @@ def _sections(items: Sequence[ShownItem], leads: Sequence[ShownItem]) -> tuple[N
 
 
 def _shared_link(item: ShownItem) -> NoticeLink:
-    event, domain = item.event, isolate_bidi(item.event.title)
+    row, domain = item.row, isolate_bidi(item.row.title)
     if item.is_introduction:
-        return NoticeLink(f"{isolate_bidi(event.advertiser)} ({domain})", item.line.path)
-    return NoticeLink(f"{domain} +{number(event.ads)}{item.line.suffix}", item.line.path)
+        return NoticeLink(f"{isolate_bidi(row.advertiser)} ({domain})", item.line.path)
+    return NoticeLink(f"{domain} +{number(row.ads)}{item.line.suffix}", item.line.path)
 
 
 def _lead_ad(lead: ShownItem) -> AdText | None:
-    """Return an example ad to show below the lead, unless it quotes one or none is suitable."""
-    event = lead.event
-    if event.copy_change or change_quoted_in_launch(event) or lead.line.evidence:
+    """Return an example ad to show below the lead, if one is needed and suitable."""
+    row = lead.row
+    # In these cases, the lead already quotes the words of an ad.
+    if row.copy_change or change_quoted_in_launch(row) or lead.line.evidence:
         return None
-    if event.finding and event.finding.quotation:
+    if row.finding and row.finding.quotation:
         return None
-    if isinstance(event.finding, BrandNews):
-        return _suspect_ad_text(event.finding)
-    for ad in event.example_ads:
-        if ad.content.words.headline and not is_routine(event) and still_shows(event, ad):
+    if isinstance(row.finding, BrandNews):
+        return _suspect_ad_text(row.finding)
+    # Routine new ads get no example. Nor does an ad that has since been edited to say other things.
+    for ad in row.example_ads:
+        if ad.content.words.headline and not is_routine(row) and still_shows(row, ad):
             return _ad_text(ad)
     return None
 

@@ -29,7 +29,7 @@ def write_news_notice(draft: Draft, coverage: SubscriptionCoverage) -> Notice:
     chosen = select_items(draft.items)
     chosen_ids = set(map(id, chosen))  # Items cannot be hashed.
     omitted = [item for item in draft.items if id(item) not in chosen_ids]
-    omitted_news = [item.event for item in omitted if not item.is_introduction]
+    omitted_news = [item.row for item in omitted if not item.is_introduction]
 
     is_digest = draft.subscription.is_digest
     shown = _write_sentences(draft, chosen)
@@ -54,8 +54,8 @@ def _count_omitted(
     omitted: Sequence[NotificationItem], shown: Sequence[NotificationItem]
 ) -> Iterator[str]:
     yield from describe_left_out(omitted)  # "2 more advertisers are not reviewed."
-    events = [item.event for item in omitted]
-    if any(is_update(item.event) for item in shown):  # Beside updates, new ads are not mentioned.
+    events = [item.row for item in omitted]
+    if any(is_update(item.row) for item in shown):  # Beside updates, new ads are not mentioned.
         events = [event for event in events if not is_routine(event)]
     if sentence := describe_minor_news(events):  # "Your inbox also has …"
         yield sentence
@@ -63,7 +63,7 @@ def _count_omitted(
 
 def _write_sentences(draft: Draft, items: Sequence[NotificationItem]) -> list[ShownItem]:
     """Load the names and ads that the items' sentences need, and return the items with them."""
-    events = with_details(draft.connection, [item.event for item in items])
+    events = with_details(draft.connection, [item.row for item in items])
     domains = [event.domain for event in events]
     rivals = read_rivals(draft.connection, draft.subscription.user_id, domains)
     return [

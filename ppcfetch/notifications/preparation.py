@@ -93,7 +93,7 @@ def _has_news(draft: Draft) -> bool:
 
     An update is something like a price cut, and a routine item only reports new ads.
     """
-    events = [item.event for item in draft.items]
+    events = [item.row for item in draft.items]
     if draft.subscription.is_json_webhook:
         return bool(events)
     if draft.subscription.is_digest:

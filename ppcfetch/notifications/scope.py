@@ -15,8 +15,8 @@ IS_NEWLY_COVERED = t"greatest(wanted.since, subscriptions.chosen_at) >= subscrip
 """Whether `wanted` (from `COVERED_DOMAINS`) joined the subscription since the last notification."""
 
 
-def covers_brand(domain: str | Template) -> Template:
-    """Return the condition that a subscription includes its owner's alert for a domain."""
+def is_in_scope_sql(domain: str | Template) -> Template:
+    """Return the condition that a subscription has no list, or that its list has the domain."""
     return t"""(subscriptions.list_id IS NULL OR {domain}
         IN (SELECT domain FROM ({COVERED_DOMAINS}) listed))"""
 
@@ -31,7 +31,7 @@ FROM brand_alerts, LATERAL (
     )) >= subscriptions.told_until) IS NOT true AS is_known
 ) chosen
 WHERE brand_alerts.id IN ({user_alerts_sql(t"subscriptions.user_id")})
-    AND {covers_brand(t"brand_alerts.domain")}
+    AND {is_in_scope_sql(t"brand_alerts.domain")}
 """
 """A query of the subscription's brand alerts, with the time and position up to which each was
 reported. Both are NULL for an alert that is new to the subscription."""

@@ -46,7 +46,7 @@ def write_subject_line(item: ShownItem) -> str:
         subject = f"[{isolate_bidi(item.list_name)}] {subject}"
 
     max_length = _MAX_SUBJECT_LENGTH
-    if item.event.kind is Kind.ADS_STOPPED:
+    if item.row.kind is Kind.ADS_STOPPED:
         max_length = _MAX_STOP_SUBJECT_LENGTH
     max_length += len(item.list_name)
     if len(subject) > max_length:
@@ -61,7 +61,7 @@ def write_subject_line(item: ShownItem) -> str:
 
 def _essential_ending(item: ShownItem) -> str:
     """Return the words that replace the sentence's ending, such as " on 15 May", in the subject."""
-    event = item.event
+    event = item.row
     if quoted_change := change_quoted_in_launch(event):
         return _(", with “{}”").format(isolate_bidi(quoted_change.phrase))
 

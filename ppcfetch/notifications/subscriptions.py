@@ -34,7 +34,7 @@ from ppcfetch.notifications.chat import Service, service_of
 from ppcfetch.notifications.due import MESSAGE, queue_notification
 from ppcfetch.notifications.due_facts import read_due_facts
 from ppcfetch.notifications.frequency import Frequency, is_time_zone, next_time
-from ppcfetch.notifications.scope import COVERED_DOMAINS, covers_brand
+from ppcfetch.notifications.scope import COVERED_DOMAINS, is_in_scope_sql
 from ppcfetch.notifications.webhook import Network, Webhook, is_webhook, needs_secret, new_secret
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import Publisher
@@ -183,7 +183,8 @@ class Subscriptions:
         """Return whether an unpaused subscription covers the user's brand alert for a domain."""
         query = t"""
             SELECT true FROM subscriptions
-            WHERE user_id = {user} AND next_at IS NOT NULL AND {covers_brand(domain.name)} LIMIT 1
+            WHERE user_id = {user} AND next_at IS NOT NULL AND {is_in_scope_sql(domain.name)}
+            LIMIT 1
         """
         with translate_db_errors(), self._engine.connect() as connection:
             return bool(run_sql(connection, query).scalar())

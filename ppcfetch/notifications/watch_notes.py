@@ -5,8 +5,8 @@ out, the user must not take the silence for good news. So the next notification 
 since 3 May: Oak, Elm", and gives the reason.
 
 The table `watch_notices` records when checks stop, slow down, resume or become more expensive, and
-when a large domain's first check is postponed or needs the user's agreement. Each row is reported
-once.
+when a large domain's first check is postponed or needs the user's agreement. Each row, a *notice*,
+is reported once.
 """
 
 from collections import defaultdict
@@ -22,7 +22,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, isolate_bidi, number, plural
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.notifications.notice import MAX_NAMES
-from ppcfetch.notifications.scope import covers_brand
+from ppcfetch.notifications.scope import is_in_scope_sql
 from ppcfetch.watches.budget.agreements import FirstCheck, describe_searches, read_first_checks
 from ppcfetch.watches.budget.watch_cost import describe_growth
 from ppcfetch.watches.lateness.late_reasons import Stoppage, explain_late
@@ -81,6 +81,7 @@ def read_watch_notes(
     need_agreement = read_first_checks(connection, domains_by_kind[WatchConcern.ASKING])
 
     sentences = [_describe_late_group(group) for group in groups_by_cause]
+    # A request for agreement has a `reason` if it is repeated because the check failed.
     sentences += _describe_failed_checks(
         connection, notices_by_kind[WatchConcern.ASKING], may_reach_client=may_reach_client
     )
@@ -91,23 +92,13 @@ def read_watch_notes(
     # A late watch has either been given a longer interval, which is no fault, or it is overdue.
     slowed_count = sum(group.count for group in groups_by_cause if group.interval)
     overdue_count = len(late) - slowed_count
-    # The most important topic supplies the subject.
-    if overdue_count:
-        subject = plural(
-            overdue_count, "{} watch is not checked on time", "{} watches are not checked on time"
-        )
-    elif slowed_count:
-        subject = plural(
-            slowed_count, "{} watch has a new interval", "{} watches have a new interval"
-        )
-    elif need_agreement:
-        subject = _("A large domain needs your agreement")
-    elif resumed:
-        subject = _("Checks have resumed")
-    elif cost_note:
-        subject = _("Watching has become dearer")
-    else:
-        subject = _("A full check is postponed")
+    subject = _choose_subject(
+        overdue_count,
+        slowed_count,
+        needs_agreement=bool(need_agreement),
+        has_resumed=bool(resumed),
+        has_cost_grown=bool(cost_note),
+    )
     return WatchNotes(
         sentences=[sentence for sentence in sentences if sentence],
         subject=subject,
@@ -116,6 +107,30 @@ def read_watch_notes(
         partly_read=[check.domain for check in need_agreement] + postponed,
         is_warning=overdue_count > 0,
     )
+
+
+def _choose_subject(
+    overdue_count: int,
+    slowed_count: int,
+    *,
+    needs_agreement: bool,
+    has_resumed: bool,
+    has_cost_grown: bool,
+) -> str:
+    """Return a subject line about the most important topic."""
+    if overdue_count:
+        return plural(
+            overdue_count, "{} watch is not checked on time", "{} watches are not checked on time"
+        )
+    if slowed_count:
+        return plural(slowed_count, "{} watch has a new interval", "{} watches have a new interval")
+    if needs_agreement:
+        return _("A large domain needs your agreement")
+    if has_resumed:
+        return _("Checks have resumed")
+    if has_cost_grown:
+        return _("Watching has become dearer")
+    return _("A full check is postponed")
 
 
 def _read_unreported_notices(
@@ -133,7 +148,7 @@ def _read_unreported_notices(
             -- Skip problems that had ended by then. `ended_at` is NULL while a problem lasts.
             AND (ended_at < subscriptions.created_at) IS NOT true
             -- A subscription to one list reports only on the domains of that list.
-            AND {covers_brand(t"domain")}
+            AND {is_in_scope_sql(t"domain")}
         ORDER BY since, domain
     """
     rows = run_sql(connection, unreported).all()
@@ -173,7 +188,7 @@ def _describe_failed_checks(
 
 def _is_covered(connection: Connection, subscription_id: int, domain: DomainName) -> bool:
     """Return whether a domain may be named. A list's notifications may go to an outside client."""
-    is_covered = covers_brand(t"CAST({domain.name} AS text)")
+    is_covered = is_in_scope_sql(t"CAST({domain.name} AS text)")
     query = t"SELECT {is_covered} FROM subscriptions WHERE id = {subscription_id}"
     return bool(run_sql(connection, query).scalar())
 

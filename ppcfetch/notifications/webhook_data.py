@@ -67,7 +67,7 @@ def with_webhook_data(draft: Draft, notice: Notice) -> Notice:
 
     findings = []
     for item in draft.items:
-        for event in item.event.single_events:
+        for event in item.row.single_events:
             if isinstance(event.finding, BrandNews):
                 findings.append(event.finding)
 

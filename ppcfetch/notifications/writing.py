@@ -80,7 +80,7 @@ def write_html(notice: Notice, urls: NoticeUrls) -> str:
         notice=notice,
         sections=_html_sections(notice),
         closing_links=_closing_links(notice),
-        places=urls,
+        urls=urls,
         number=number,
         _=_,
     )
@@ -196,35 +196,46 @@ def _html_sections(notice: Notice) -> list[NoticeSection]:
     """Return the sections to show below the lead in HTML, without any that would be empty."""
     sections = list(notice.sections)
     if notice.rows:
-        entries = []
-        for row in notice.rows:
-            for entry in row.news:
-                entries.append(replace(entry, place=row.domain.words, path=row.domain.path))
-        sections.insert(0, NoticeSection(notice.heading, tuple(entries)))
+        sections.insert(0, _legacy_section(notice))
 
     shown = []
     for section in sections:
-        # The opening sentence and its links cover the top entry (rank 0). A second entry of the
-        # lead stays, because only its row links to it.
+        # The opening may have two sentences, but its links are only for the first (rank 0).
+        # So HTML, whose entries are links, repeats the second. Plain text repeats neither.
         news = tuple(entry for entry in section.news if not (entry.is_lead and entry.rank == 0))
         if news or section.shared:
             shown.append(replace(section, news=news))
     return shown
 
 
-def _body_lines(notice: Notice) -> Sequence[chat.RankedLine]:
-    """Return the news as lines for plain text and chats, without any entry that is in the lead."""
+def _legacy_section(notice: Notice) -> NoticeSection:
+    """Convert the rows of a notice that an older release stored."""
+    entries = []
+    for row in notice.rows:
+        for entry in row.news:
+            entries.append(replace(entry, place=row.domain.words, path=row.domain.path))
+    return NoticeSection(notice.heading, tuple(entries))
+
+
+def _legacy_lines(notice: Notice) -> list[chat.RankedLine]:
+    """Return a line for each row of a notice that an older release stored."""
     lines = []
     for row in notice.rows:
         news = "; ".join(str(entry) for entry in row.news)
-        lines.append(chat.RankedLine(f"{row.domain.words}: {news}", 0, notice.heading))
+        lines.append(chat.RankedLine(f"{row.domain.words}: {news}", rank=0, heading=notice.heading))
+    return lines
+
+
+def _body_lines(notice: Notice) -> Sequence[chat.RankedLine]:
+    """Return the news as lines for plain text and chats, without any entry that is in the lead."""
+    lines = _legacy_lines(notice)
     for section in notice.sections:
         for entry in section.news:
             if entry.is_lead:
                 continue
             text = str(entry)
             if not entry.is_sentence:  # Only a sentence names the company itself.
-                text = f"{entry.place}: {text}"
+                text = f"{entry.place}: {text}"  # `place` is the domain's display name.
             lines.append(
                 chat.RankedLine(text, entry.rank, section.title, entry.is_warning, entry.evidence)
             )

@@ -89,7 +89,7 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
         with_low_impact=with_low_impact,
     )
 
-    top_ids = []
+    top_ids: list[int] = []
     unloaded_by_kind = Counter[tuple[str, str]]()
     unloaded_by_parent = Counter[int]()
     for group in groups:

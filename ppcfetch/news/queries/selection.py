@@ -34,9 +34,9 @@ from ppcfetch.news.queries.owner_advertisers import OwnerAdvertiser, read_change
 from ppcfetch.news.queries.rough_days import with_rough_days
 from ppcfetch.news.queries.volume_details import (
     attribute_volume_changes,
-    with_explained_endings,
-    with_explained_messages,
+    with_launch_phrases_marked,
     with_running_ads,
+    with_stop_endings_marked,
 )
 from ppcfetch.news_kinds import Kind
 from ppcfetch.verdicts import Verdict
@@ -172,8 +172,8 @@ def _build_events(
 
     # Add what depends on the viewer, or on the domain's other events and checks.
     events = attribute_volume_changes(connection, events, viewer)  # Who launched or stopped ads?
-    events = with_explained_endings(connection, events)  # Did a phrase end as all ads stopped?
-    events = with_explained_messages(connection, events)  # Did a phrase come with a launch?
+    events = with_stop_endings_marked(connection, events)
+    events = with_launch_phrases_marked(connection, events)
     events = with_running_ads(connection, events)
     return with_rough_days(connection, events)  # Is the day of an edit only approximate?
 

@@ -4,7 +4,7 @@
 viewer or on later checks:
 
 - Whose change is it? If a reseller started most of the ads, Oak itself has launched nothing.
-- Does it *explain* another event? When all of Oak's ads stop, its offers end too. Those endings are
+- Does it imply another event? When all of Oak's ads stop, its offers end too. Those endings are
   marked `is_side_effect`, and get no news rows of their own.
 - What has happened since? A sentence can say how many ads run now, or when a stop ended.
 """
@@ -41,7 +41,7 @@ _DOMAIN_WIDE_KINDS = frozenset({Kind.ADS_STOPPED, Kind.ADS_RESUMED})
 
 
 _MIN_LAUNCH_FRACTION = 1 - 1 / LAUNCH_GROWTH
-"""A launch adds at least half as many ads again, so it has at least a third of the running ads."""
+"""A launch takes 100 running ads to at least 150, so at least a third of the ads are new."""
 
 
 class Stop(NamedTuple):
@@ -159,7 +159,7 @@ def with_running_ads(connection: Connection, events: list[Event]) -> list[Event]
     return [add_running_ads(event) for event in events]
 
 
-def with_explained_endings(connection: Connection, events: list[Event]) -> list[Event]:
+def with_stop_endings_marked(connection: Connection, events: list[Event]) -> list[Event]:
     """Set `is_side_effect` where an advertiser or a phrase ended because all ads stopped."""
     domains = {event.domain.name for event in events if event.kind in _ENDING_KINDS}
     if not domains:
@@ -170,7 +170,7 @@ def with_explained_endings(connection: Connection, events: list[Event]) -> list[
     if not stops_by_domain:
         return events
 
-    def mark_if_explained(event: Event) -> Event:
+    def mark_if_ended_by_stop(event: Event) -> Event:
         last_shown = event.away_since
         if event.kind not in _ENDING_KINDS or last_shown is None:
             return event
@@ -178,14 +178,15 @@ def with_explained_endings(connection: Connection, events: list[Event]) -> list[
         # A stop found during an upgrade was never reported, so it must not hide "Gone quiet" news.
         if event.kind is Kind.ADVERTISER_QUIET and not event.is_backfilled:
             stops = [stop for stop in stops if stop.was_reported]
+        # The archive lags by a few days, so ads that stopped together may differ in their last day.
         if any(stop.last_day - ARCHIVE_LAG <= last_shown <= stop.last_day for stop in stops):
             return replace(event, is_side_effect=True)
         return event
 
-    return [mark_if_explained(event) for event in events]
+    return [mark_if_ended_by_stop(event) for event in events]
 
 
-def with_explained_messages(connection: Connection, events: list[Event]) -> list[Event]:
+def with_launch_phrases_marked(connection: Connection, events: list[Event]) -> list[Event]:
     """Set `is_side_effect` on new phrases that a launch will quote once it is confirmed."""
     candidates = [event for event in events if _is_phrase_of_launch_size(event)]
     if not candidates:

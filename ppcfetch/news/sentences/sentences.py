@@ -5,6 +5,7 @@ reports say "Somebody else, Summit, has 14 new ads for oak.example".
 
 Each kind of row first gets a template, which `fill_template` then completes: `{what}` is the link
 text (an advertiser's name or a number of ads), `{domain}` the domain, and `{ads}` a number of ads.
+Doubled braces keep such a placeholder intact while other values are formatted in.
 """
 
 from collections.abc import Sequence
@@ -48,7 +49,7 @@ def describe_row(row: DetailedRow, now: datetime | None = None) -> EventText:
     # Keep the link of the short text, and replace the words before and after it.
     sentence = fill_template(template, short_text.subject, domain=row.title, ads=count_ads(row.ads))
     before_link, after_link = sentence.prefix, sentence.suffix
-    if row.finding:  # The short text says how the suspect uses the brand.
+    if row.finding:  # The short text says how somebody else uses the user's brand.
         after_link += short_text.suffix
     for part in row.parts:
         if part.finding:
@@ -86,7 +87,7 @@ def _choose_template(row: DetailedRow, today: date | None) -> str | None:
 def _arrival_template(row: DetailedRow, today: date | None) -> str:
     if row.verdict:
         who = _SUBJECTS_BY_VERDICT[row.verdict]
-    elif row.away_since:
+    elif row.away_since:  # It had advertised until that day, so it is not new.
         who = _("The advertiser {what}")
     else:
         who = _("A new advertiser, {what},")
@@ -126,7 +127,7 @@ def _takedown_template(row: DetailedRow, today: date | None) -> str:
     for stop in stops:
         template += _(", last shown on {}").format(name_day(stop.day, today))
     if not stops and row.ads > 1:
-        template += _(", running or past")
+        template += _(", running or past")  # The number includes ads that had already ended.
     return template
 
 

@@ -2,6 +2,7 @@
 
 `descriptions.describe` calls this to get, for example, "Oak launched 25 video ads on 15 May, and
 now runs 53 ads instead of 28". Each kind has a function that returns a `_Draft` of its sentence.
+The usual template of each kind is `row.news_kind.sentence`, from `news_kinds.NEWS`.
 
 Sentences count ads, and never imply spending. A cutback or stop claims only what Google's archive
 shows, because the archive hides some ads, such as age-restricted ones. A third party's volume
@@ -72,8 +73,9 @@ def describe_volume_change(
     # Record the events on which the words depend, so that a stored report can drop the sentence,
     # or only the offer's clause, if an event is withdrawn.
     whole_sentence = Clause(dependencies=dependencies_of(*row.single_events))
+    line = line.with_clauses(whole_sentence, (), draft.suffix, _new_offer_clause(row))
     return replace(
-        line.with_clauses(whole_sentence, (), draft.suffix, _new_offer_clause(row)),
+        line,
         label=row.news_kind.label,
         path=f"{page}/ads?{urlencode(filters_for_volume_change(row, change))}",
         is_sentence=True,
@@ -173,10 +175,7 @@ def _describe_cutback(row: DetailedRow, change: VolumeChange, today: date) -> _D
 def _describe_stop(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
     stop_day = day_in_words(row.day, today)
     if row.resumed_on:
-        # A day is written with its year unless that is the year of the second argument. If the
-        # stop's day has its year, `date.min` gives the day of the return its year too.
-        reference_day = today if row.day.year == today.year else date.min
-        return_day = day_in_words(row.resumed_on, reference_day)
+        return_day = _format_return_day(row.resumed_on, stopped_on=row.day, today=today)
         template = _("{who} appears to have paused its ads: Google’s public archive shows {what}")
         link_text = _("no ad between {} and {}").format(stop_day, return_day)
     else:
@@ -192,6 +191,13 @@ def _describe_stop(row: DetailedRow, change: VolumeChange, today: date) -> _Draf
         advertiser = isolate_bidi(row.advertiser)
         suffix += _(", and {} had paid for {} of those").format(advertiser, number(advertiser_ads))
     return _Draft(template, link_text, suffix)
+
+
+def _format_return_day(resumed_on: date, *, stopped_on: date, today: date) -> str:
+    """Write the day with its year if the day of the stop has one, or if it is not this year."""
+    if stopped_on.year == today.year:
+        return day_in_words(resumed_on, today)
+    return day_in_words(resumed_on, date.min)  # No day is in that year, so the year is written.
 
 
 def _describe_return(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
@@ -262,6 +268,7 @@ def _describe_growth(row: DetailedRow, change: VolumeChange, today: date) -> str
     """Describe the counts before and after a launch, unless as many other ads ended meanwhile."""
     if change.after <= change.before or row.is_lower_bound:  # Minimums make a poor comparison.
         return ""
+    # "Now runs" must be true today: the launch is recent, and the count has not changed since.
     is_current = not row.is_past and (today - row.day).days <= LOOKBACK_DAYS
     if row.is_by_owner and row.running_ads == change.after and is_current:
         before = number(change.before) if change.before else _("none")
@@ -290,9 +297,8 @@ def _quote_examples(row: DetailedRow) -> str:
         return _("Most say “{}”").format(isolate_bidi(row.shared_words))
 
     quotations = []
-    for headline in dict.fromkeys(
-        sanitise_text(ad.content.words.headline) for ad in row.example_ads
-    ):
+    headlines = [sanitise_text(ad.content.words.headline) for ad in row.example_ads]
+    for headline in dict.fromkeys(headlines):
         if not headline or headline == row.brand:
             continue
         if any(headline in phrase or phrase in headline for phrase in listed_phrases):
