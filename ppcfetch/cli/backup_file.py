@@ -131,10 +131,7 @@ def _wait_for_lock(descriptor: int, folder: Path) -> None:
 
 
 def _delete_unfinished(folder: Path) -> None:
-    """Delete the unfinished backups that have not been written to for an hour.
-
-    On a network drive, another machine may still be writing a newer one.
-    """
+    """Delete old unfinished backups. Another machine may still be writing a recent one."""
     for unfinished in folder.glob(f"{UNFINISHED_PREFIX}*"):
         # In a shared folder, the file may be another user's, or have been finished meanwhile.
         with suppress(PermissionError, FileNotFoundError):

@@ -28,7 +28,10 @@ def check_settings(file: Path) -> None:
         warnings = check_settings_file(file)
         # A worker's service cannot read FILE, so it could not notice a mistyped country itself.
         if _is_run_by_worker_unit():
-            _reject_mistyped_country(file)
+            mistake = describe_mistyped_country(file)
+            if mistake:
+                with open_commands(load_settings()) as services:
+                    refuse_mistyped_country(services.reading, mistake)
     except ConfigurationError as error:  # This would exit with 2, but the help promises 1.
         raise PpcFetchError(str(error)) from None
     for warning in warnings:
@@ -38,10 +41,3 @@ def check_settings(file: Path) -> None:
 def _is_run_by_worker_unit() -> bool:
     service_file = server_file()
     return is_under_systemd() and service_file is not None and service_file.name == "workers"
-
-
-def _reject_mistyped_country(file: Path) -> None:
-    mistake = describe_mistyped_country(file)
-    if mistake:
-        with open_commands(load_settings()) as services:
-            refuse_mistyped_country(services.reading, mistake)

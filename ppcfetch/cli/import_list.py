@@ -219,7 +219,6 @@ class _ImportTarget:
     save_batch: Callable[[Sequence[DomainName]], object] = lambda _domains: None
     """Saves a batch of domains in the user's list, if there is one."""
     list_domains_query: Template | None = None
-    """A query of the domains in that list."""
 
 
 def _prepare_target(

@@ -35,8 +35,6 @@ GRACE_SECONDS = 45.0
 
 @dataclass(frozen=True, slots=True)
 class _Preparation:
-    """The outcome of preparing the database."""
-
     password: str | None = None
     """The demo account's password, if the account has just been created."""
     warning: str | None = None
@@ -128,7 +126,6 @@ def _make_monitor(stack: LocalStack, database_url: str, settings: Settings) -> C
 
 
 def _prepare_database(settings: Settings, stack: LocalStack) -> _Preparation:
-    """Prepare the database in a subprocess."""
     login_file = settings.data_dir / DEMO_LOGIN
     existed = login_file.exists()
     output = stack.run_once("preparation", "ppcfetch.cli.preparation", is_shown=False)

@@ -43,10 +43,8 @@ def find_addresses(settings: Settings) -> Addresses:
         redis=_reveal(settings.redis_url) or launcher.redis,
     )
     if settings.source_address:
-        addresses = replace(
-            addresses, archive=settings.source_address, source=settings.source, emulated=False
-        )
-    elif settings.source_address == "":
+        addresses = replace(addresses, archive=settings.source_address, source=settings.source)
+    if settings.source_address is not None:
         # Even an empty URL is an explicit setting, so the launcher's emulator does not count.
         addresses = replace(addresses, emulated=False)
 

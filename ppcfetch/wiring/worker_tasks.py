@@ -130,10 +130,7 @@ def _make_monitor(tools: Tools) -> Callable[[], None]:
 def _make_scheduler(
     settings: Settings, engine: Engine, redis: Connections, pauses: Pauses
 ) -> SweepTask:
-    """Return the sweep task that queues outdated watched domains and waiting previews.
-
-    It also ends expired pauses, and stores the missing summaries of lists' domains.
-    """
+    """Return the sweep task that queues due checks and previews, and does some small upkeep."""
     queue_checks = partial(
         schedule,
         settings.schedule_every,

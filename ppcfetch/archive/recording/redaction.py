@@ -130,7 +130,6 @@ def pseudonymise(body: bytes) -> bytes:
 
 
 def _strip_hidden_html(html: bytes) -> bytes:
-    """Remove scripts, styles, comments and the attributes of all tags."""
     visible = patterns.HIDDEN_HTML_PATTERN.sub(b"", html)
     return patterns.ATTRIBUTES_PATTERN.sub(rb"\g<tag_start>", visible)
 
