@@ -120,7 +120,7 @@ class CompetitorReport:
         rows: list[ReportRow] = []
         for mentions in self.mentions:
             rows += mentions.rows
-        return rows + _all_rows(self.all_changes)
+        return rows + [row for rival in self.all_changes for row in rival.rows]
 
 
 def read_competitor_report(
@@ -192,7 +192,6 @@ def read_competitor_report(
 
 
 def _read_offer_table(connection: Connection, base: Report) -> Sequence[Shop]:
-    """Return each domain with its current offers."""
     # A legacy link that records no ticks is older than the table of offers. Its author never saw
     # that table, and could not untick its entries.
     if base.options.confirmed is None:
@@ -208,7 +207,6 @@ def _read_all_changes(
     *,
     is_over: bool,
 ) -> list[RivalRows]:
-    """Return each rival's rows, whether ticked or not."""
     options = base.options
     rivals = [entry.domain for entry in base.standings if entry.domain != options.client]
     main_rows = MAX_RIVAL_ROWS if options.is_concise else 2 * MAX_RIVAL_ROWS
@@ -248,10 +246,6 @@ def _select_ticked(
         if ticked.main_rows or ticked.more:
             ticked_changes.append(ticked)
     return with_mentions(ticked_changes, mentions, options.confirmed or ())
-
-
-def _all_rows(changes: Sequence[RivalRows]) -> list[ReportRow]:
-    return [row for rival in changes for row in rival.rows]
 
 
 def _read_examples(
@@ -320,7 +314,7 @@ def _read_unseen_keys(
     """Return the keys of the rows that were found only after a link had been created."""
     if not options.is_sent:
         return set()
-    rows = _all_rows(changes)
+    rows = [row for rival in changes for row in rival.rows]
     event_ids = [event_id for row in rows for event_id in row.event_ids]
     sent_at = options.sent_at
     query = t"""

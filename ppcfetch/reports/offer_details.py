@@ -135,7 +135,6 @@ def _details_sql(offers: Sequence[OfferRow], period: ReportPeriod) -> Template:
 
 
 def _count_ads_sql(period: ReportPeriod) -> Template:
-    """Count the ads of all advertisers that made the offer in the period."""
     ads_of_all_runs = t"""
         SELECT sum({ads_in_period_sql(period)})
         FROM offer_runs

@@ -361,7 +361,6 @@ def _with_copy_change(offer: Offer, event: OfferEvent, phrases: _Phrases) -> Off
 
 
 def _with_old_phrase(offer: Offer, change: CopyChange, phrases: _Phrases) -> Offer:
-    """Return a changed offer with its text before the change, if that is still stored."""
     if not change.old_phrase_id:
         return offer
     old_phrase = phrases.get((offer.domain.name, change.old_phrase_id))

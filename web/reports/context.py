@@ -52,9 +52,7 @@ def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mappi
         ticked_ads[domain] = [
             ad for ad in domain_facts.ads if _key_of_ad(report, ad) not in report.left_out
         ]
-    rows: list[ReportRow] = []
-    for rival in report.ticked_changes:
-        rows += rival.rows
+    rows = [row for rival in report.ticked_changes for row in rival.rows]
 
     return {
         "in_form": in_form,
