@@ -41,7 +41,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.list_import import Stored
-from ppcfetch.lists.rows import domains_of_list
+from ppcfetch.lists.list_domains import domains_of_list
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.commands import open_commands
 

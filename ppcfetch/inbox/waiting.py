@@ -65,7 +65,7 @@ def read_pending_decisions(
         # The result is incomplete. Compute the missing summaries, and ask again with their help.
         computed_pairs = []
         for summary in summarise(connection, third_parties.domains_without_summary):
-            for advertiser_id in summary.strangers:
+            for advertiser_id in summary.unproven_ids:
                 computed_pairs.append((summary.domain, advertiser_id))
         third_parties = _select_third_parties(
             connection, user_id, suspect_ids, max_rows, computed_pairs=computed_pairs

@@ -36,25 +36,25 @@ class Selection:
     """The columns to read in one table: either all of them, or those in `indexes`."""
 
     indexes: Collection[int] = ()
-    has_all: bool = False
+    has_all_columns: bool = False
 
     def __contains__(self, index: int) -> bool:
-        return self.has_all or index in self.indexes
+        return self.has_all_columns or index in self.indexes
 
     @property
-    def has_any(self) -> bool:
+    def is_imported(self) -> bool:
         """Whether anything is imported from the table."""
-        return self.has_all or len(self.indexes) > 0
+        return self.has_all_columns or len(self.indexes) > 0
 
 
 def select_columns(tables: Sequence[InputTable], requested: Sequence[str]) -> list[Selection]:
     """Return a selection for each table. Raises: UnknownColumn."""
     if ALL_COLUMNS in requested:
-        return [Selection(has_all=True) for _table in tables]
+        return [Selection(has_all_columns=True) for _table in tables]
     if not requested:
         # By default, import only the first table, from its detected columns or else from all.
         detected = tables[0].layout.domain_columns
-        first = Selection(detected, has_all=not detected)
+        first = Selection(detected, has_all_columns=not detected)
         return [first] + [Selection() for _table in tables[1:]]
 
     indexes_by_table: list[set[int]] = [set() for _table in tables]

@@ -55,9 +55,11 @@ _EMPTY_FIELD_VALUES = frozenset("-–—/?")
 
 
 class RoleReader:
-    """Tracks the current title and section. Pass a list's lines to the `read_…` methods in order.
+    """Tracks the current title and section, while it is given a list's lines in order.
 
-    Those methods return None for a domain whose role the list does not give.
+    Each line goes to `read_heading` first. Free text then goes to `read_line`. A table's row goes
+    to `read_row` and its cells to `read_cell`, between `begin_table` and `end_table`. These methods
+    return None for a domain whose role the list does not give.
     """
 
     def __init__(self) -> None:
@@ -178,18 +180,8 @@ class RoleReader:
         if unclear_text:
             # The cells are filled in, but give no role or contradict each other.
             self.warnings.unclear_cell(line, unclear_text)
-        elif set(layout.yes_no_columns.values()) == {Role.RIVAL}:
-            # The table ticks only its rivals, so a row without a tick is a client.
-            return Role.CLIENT
-        elif layout.states_roles_per_row and self._section is None:
-            self.warnings.row_without_role(line)
-        elif self._inherited_role is Role.RIVAL or layout.has_header_for(Role.RIVAL):
-            if not layout.has_header_for(Role.CLIENT) and _names_own_site(cells):
-                self.warnings.may_be_client(line)
-        elif mentions_rival(row_text):
-            label = self._read_label(line, row_text)
-            if label and label.role is Role.RIVAL:
-                return Role.RIVAL
+        elif role := self._read_unmarked_row(line, cells, layout):
+            return role
 
         self._continue_section(line, row_text)
         if self._section is None:
@@ -224,21 +216,46 @@ class RoleReader:
             return self._section.role
         return self._title_role
 
+    def _read_unmarked_row(self, line: int, cells: Sequence[str], layout: Layout) -> Role | None:
+        """Return the role implied for a row without a filled role cell; warn if it is doubtful."""
+        if set(layout.yes_no_columns.values()) == {Role.RIVAL}:
+            return Role.CLIENT  # The table ticks only its rivals.
+
+        if layout.states_roles_per_row and self._section is None:
+            self.warnings.row_without_role(line)
+            return None
+
+        is_among_rivals = self._inherited_role is Role.RIVAL or layout.has_header_for(Role.RIVAL)
+        if is_among_rivals:
+            if not layout.has_header_for(Role.CLIENT) and _names_own_site(cells):
+                self.warnings.may_be_client(line)
+            return None
+
+        row_text = " ".join(cells)
+        if mentions_rival(row_text):
+            label = self._read_label(line, row_text)
+            if label and label.role is Role.RIVAL:
+                return Role.RIVAL
+        return None
+
     def _read_label(self, line: int, text: str) -> InlineLabel | None:
         """Return a line's label if it gives all of the line's domains a role."""
         label = find_inline_label(text)
         if label is None:
             return None
-        if label.role is Role.RIVAL and not covers_whole_line(label, text):
-            self._end_rival_section()
-        elif label.role is not None and (label.is_before_domains or label.domain_count == 1):
+        is_for_some_rivals_only = label.role is Role.RIVAL and not covers_whole_line(label, text)
+        is_for_all_domains = label.is_before_domains or label.domain_count == 1
+        if label.role is not None and is_for_all_domains and not is_for_some_rivals_only:
             return label
+
+        if is_for_some_rivals_only:
+            self._end_rival_section()
         self._warn_if_role_ignored(line_name(line), label.text)
         return None
 
     def _begin_section(self, section: RoleSection) -> None:
         previous = self._section
-        if previous and previous.role is Role.RIVAL and previous.last_text:
+        if previous and previous.role is Role.RIVAL and previous.has_domains:
             # If "Competitors" is repeated for each client, the line before it is probably a client.
             if section.heading and section.heading == previous.heading:
                 self.warnings.may_be_client(previous.last_line)
@@ -250,7 +267,7 @@ class RoleReader:
         is_form_field = text.rstrip().endswith(":") or text.strip() in _EMPTY_FIELD_VALUES
         if is_form_field:
             return True
-        is_below_heading = self._section is not None and not self._section.last_text
+        is_below_heading = self._section is not None and not self._section.has_domains
         if is_below_heading and header_key(text) in DOMAIN_HEADERS:
             return False  # The section begins with a header such as "Website".
         return any(map(str.isalpha, text))
@@ -281,7 +298,7 @@ class RoleReader:
         """Return the distance to the previous domain's line; 1 as a section or table begins."""
         if self._section is None and self._previous_line:
             return line - self._previous_line
-        if self._section is not None and self._section.last_text:
+        if self._section is not None and self._section.has_domains:
             return line - self._section.last_line
         return 1
 
@@ -307,13 +324,13 @@ def _stated_roles(role_cell: str, answers: Mapping[int, str], layout: Layout) ->
 
     # Failing that, a no implies the other role: under "Client", but not under "New client".
     for column, answer in answers.items():
-        if parse_yes_no(answer) is not False or not is_unqualified(layout.names[column]):
-            continue
-        is_dash = not answer.strip("-\u2013")
-        if layout.yes_no_columns[column] is Role.RIVAL:
-            roles.add(Role.CLIENT)
-        elif not is_dash:  # A dash may also mean "unknown", so it implies no rival.
-            roles.add(Role.RIVAL)
+        is_no = parse_yes_no(answer) is False  # None would mean neither yes nor no.
+        if is_no and is_unqualified(layout.names[column]):
+            is_dash = not answer.strip("-\u2013")
+            if layout.yes_no_columns[column] is Role.RIVAL:
+                roles.add(Role.CLIENT)
+            elif not is_dash:  # A dash may also mean "unknown", so it implies no rival.
+                roles.add(Role.RIVAL)
     return roles
 
 

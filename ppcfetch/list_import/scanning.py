@@ -74,14 +74,15 @@ class TableScan:
         self._is_csv = is_csv
         self._tally = _ColumnTally()
 
+        # Columns are *guessed* unless a header such as "Website" or the user has singled them out.
         are_columns_named = table.layout.has_domain_header or is_chosen_by_user
-        self._are_columns_guessed = selection.has_all or not are_columns_named
+        self._are_columns_guessed = selection.has_all_columns or not are_columns_named
         self._header_line = -1  # Without a header, every row counts as being below it.
         if table.layout.header:
             self._header_line, _names = table.layout.header
 
     def __iter__(self) -> Candidates:
-        self._roles.begin_table(self._table, is_imported=self._selection.has_any)
+        self._roles.begin_table(self._table, is_imported=self._selection.is_imported)
         for line, cells in self._table.rows:
             is_header = line == self._header_line or cells == self._layout.names
             if is_header:
@@ -116,8 +117,8 @@ class TableScan:
 
     def _scan_row(self, line: int, cells: Sequence[str], tally: _ColumnTally) -> Candidates:
         text = " ".join(cells)
-        is_imported = self._selection.has_any
-        is_title = line < self._header_line
+        is_imported = self._selection.is_imported
+        is_title = line < self._header_line  # The row stands above the header.
         if is_imported and self._roles.read_heading(line, text, is_title=is_title):
             return
         if free_text.is_comment(cells[0]):
@@ -127,7 +128,13 @@ class TableScan:
             for index, cell in enumerate(cells):
                 tally.add(index, self._scanner.domains_in(cell))
             return
+        yield from self._scan_imported_row(line, cells, tally, is_title=is_title)
 
+    def _scan_imported_row(
+        self, line: int, cells: Sequence[str], tally: _ColumnTally, *, is_title: bool
+    ) -> Candidates:
+        """Yield the candidates of a row that is neither a heading nor a comment."""
+        text = " ".join(cells)
         if is_title and self._is_header_trusted():
             for domain in self._scanner.domains_in(text):
                 reason = _("{} stands above the header of the table.").format(domain.unicode)
@@ -151,28 +158,33 @@ class TableScan:
         """Return whether the header is certain enough to leave out the domains above it."""
         if not self._are_columns_guessed:
             return True
-        return self._layout.is_regular and not self._selection.has_all
+        return self._layout.is_regular and not self._selection.has_all_columns
 
     def _scan_cells(self, line: int, cells: Sequence[str], tally: _ColumnTally) -> Candidates:
         row_role = None
         if any(map(free_text.may_have_domain, cells)):
             row_role = self._roles.read_row(line, cells, self._layout)
-        # Only in CSV does a line break within a cell begin a new line of the file.
-        lines_per_break = 1 if self._is_csv else 0
+        cell_line = line
         for index, cell in enumerate(cells):
             if not cell:
                 continue
             if index in self._selection:
                 role = self._roles.read_cell(index, self._layout, row_role=row_role)
-                for breaks, text in enumerate(cell.split("\n")):
-                    text_line = line + breaks * lines_per_break
-                    for candidate in self._scanner.scan(text_line, text, expects_domain=False):
-                        if candidate.domain:
-                            tally.add(index, [candidate.domain])
-                        yield text_line, _with_role(candidate, role)
+                for text_line, candidate in self._scan_cell(cell_line, cell):
+                    if candidate.domain:
+                        tally.add(index, [candidate.domain])
+                    yield text_line, _with_role(candidate, role)
             else:
                 tally.add(index, self._scanner.domains_in(cell))
-            line += cell.count("\n") * lines_per_break
+            if self._is_csv:
+                cell_line += cell.count("\n")
+
+    def _scan_cell(self, line: int, cell: str) -> Candidates:
+        for text in cell.split("\n"):
+            for candidate in self._scanner.scan(line, text, expects_domain=False):
+                yield line, candidate
+            if self._is_csv:  # Only in CSV does a break within a cell begin a new line of the file.
+                line += 1
 
     def _rejections_in_other_cells(self, line: int, cells: Sequence[str]) -> Candidates:
         """Yield invalid domains in unselected cells. Without a header, they may be typing slips."""
@@ -182,6 +194,7 @@ class TableScan:
                 yield line, candidate
 
     def _explain_no_domain(self, cells: Sequence[str]) -> DomainCandidate:
+        # If all columns are read, `indexes` is empty, because no one cell should have had a domain.
         chosen_cells = [
             cell for index, cell in enumerate(cells) if index in self._selection.indexes
         ]

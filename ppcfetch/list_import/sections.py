@@ -36,6 +36,11 @@ class RoleSection:
     spacing: int = 1
     """The distance between the latest two lines: 2 in a double-spaced e-mail."""
 
+    @property
+    def has_domains(self) -> bool:
+        """Whether the section has more than its heading so far."""
+        return bool(self.last_text)
+
     def includes(self, line: int, text: str) -> bool:
         """Return whether a line with domains, and without a role of its own, belongs here."""
         if self.role is Role.CLIENT:
@@ -44,7 +49,7 @@ class RoleSection:
         # "Our site: a.example", "Website: a.example" or an e-mail's signature ends the rivals.
         if mentions_client(text) or (name and is_filler(name)) or _SIGN_OFF.match(text):
             return False
-        if not self.last_text:
+        if not self.has_domains:
             return True
         if self.is_sentence:
             is_next_line = line == self.last_line + 1

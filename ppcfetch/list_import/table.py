@@ -15,6 +15,7 @@ import re
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import IntEnum, auto
 from functools import cache, cached_property
 from typing import NamedTuple
 
@@ -42,6 +43,8 @@ DOMAIN_HEADERS = (
     *("domena", "домен", "сайт", "ドメイン", "域名", "网站"),
 )
 """Header names that indicate a column of domains, the best first."""
+_GOOD_HEADER_COUNT = DOMAIN_HEADERS.index("url")
+"""The names before "URL" clearly mean a site. The others may also head links of other kinds."""
 MAX_TITLE_ROWS = 50
 """The header is sought among this many rows."""
 MAX_HEADER_WORDS = 4
@@ -176,6 +179,15 @@ class _HeaderScore(NamedTuple):
     has_exact_name: bool
 
 
+class _HeaderTier(IntEnum):
+    """How strongly a column's name suggests domains, the best first."""
+
+    GOOD_NAME = auto()  # "Website"
+    HAS_GOOD_WORD = auto()  # "Company Website"
+    OTHER_NAME = auto()  # "URL"
+    HAS_OTHER_WORD = auto()  # "Company URL"
+
+
 def header_key(name: str) -> str:
     """Normalise a column name for comparison: "Website_URL:" becomes "website url"."""
     return " ".join(re.findall(r"[^\W_]+", name[:MAX_CELL_CHARS].casefold()))
@@ -188,10 +200,10 @@ def find_layout(
     domain_cells = _find_domain_cells(rows)
     requested_keys = {header_key(name) for name in requested} - {""}
     header = _find_header(rows, domain_cells, requested_keys)
-    names = header[1] if header else ()
+    header_line, names = header or (None, ())
     body = []
     for (line, cells), domains in zip(rows, domain_cells, strict=True):
-        is_below_header = header is None or line > header[0]
+        is_below_header = header_line is None or line > header_line
         if domains and is_below_header and not is_comment(cells[0]):
             body.append(_DataRow(cells, domains))
     domain_columns, has_domain_header = _choose_domain_columns(names, body, hidden_columns)
@@ -204,7 +216,7 @@ def find_layout(
     has_several_rows = regular_count > 1 or (regular_count == 1 and header is not None)
     is_mostly_regular = regular_count >= MIN_REGULAR_FRACTION * len(body)
     is_regular = width > 1 and has_several_rows and is_mostly_regular
-    if header and (has_domain_header or not width):
+    if header and (has_domain_header or not width):  # A trusted header overrules the rows.
         width = len(names)
 
     other_texts = _texts_without_domains(body)
@@ -295,6 +307,8 @@ def _find_header(
         filled_count = sum(bool(cell.strip()) for cell in cells)
         precedes_domains = not is_below_data and not domain_cells[index]
         resembles_header = bool(named_columns) or filled_count > 1
+        # A header has the name that the user asked for, or a name like "Website" above domains.
+        # Failing that, a row above all data will do if it has such a name or several cells.
         if has_requested_name or heads_domains or (precedes_domains and resembles_header):
             scores[index] = _HeaderScore(
                 has_requested_name,
@@ -312,23 +326,24 @@ def _is_exact_name(name: str) -> bool:
     return header_key(name) in DOMAIN_HEADERS
 
 
-def _rank_headers(names: Sequence[str]) -> dict[int, tuple[int, int]]:
+def _rank_headers(names: Sequence[str]) -> dict[int, tuple[_HeaderTier, int]]:
     """Return a sort key for each column whose name suggests domains. The lowest is the best.
 
-    The order is "Website", "Company Website", "URL", "Link", "Company URL", for example.
+    A key is a tier, and the position of the name or its best word in `DOMAIN_HEADERS`.
     """
-    # A key is a tier, and the position of the name or its best word in `DOMAIN_HEADERS`.
-    good_name, has_good_word, other_name, has_other_word = range(4)
-    good_count = DOMAIN_HEADERS.index("url")  # The names before "URL" are the good ones.
     ranks = {}
     for column, name in enumerate(names):
         if _is_exact_name(name):
             position = DOMAIN_HEADERS.index(header_key(name))
-            tier = good_name if position < good_count else other_name
+            tier = _HeaderTier.OTHER_NAME
+            if position < _GOOD_HEADER_COUNT:
+                tier = _HeaderTier.GOOD_NAME
             ranks[column] = (tier, position)
         elif positions := _known_word_positions(name):
             position = min(positions)
-            tier = has_good_word if position < good_count else has_other_word
+            tier = _HeaderTier.HAS_OTHER_WORD
+            if position < _GOOD_HEADER_COUNT:
+                tier = _HeaderTier.HAS_GOOD_WORD
             ranks[column] = (tier, position)
     return ranks
 
@@ -349,7 +364,7 @@ def _choose_domain_columns(
 ) -> tuple[Collection[int], bool]:
     """Return the indexes of the domain columns, and whether a header identified them.
 
-    Use the single column with the best header, or else all columns that are mostly domains.
+    Use the single column with the best header, or else guess all columns that are mostly domains.
     A `hidden` column is used only if no visible column can take its place.
     """
     keys = [header_key(name) for name in names]
@@ -363,17 +378,16 @@ def _choose_domain_columns(
         candidates = set(domains)
     filled = _count_filled_cells(body)
     mostly_domains = {column for column in candidates if len(domains[column]) > filled[column] / 2}
-    mostly_sites = {
+    likely_sites = {
         column for column in mostly_domains if not _header_has_word(keys, column, _PERSON_HEADERS)
     }
 
     # A hidden "Old site" must not beat the visible "Client" and "Competitor 1" by its header.
     hidden_count = max((len(domains[column]) for column in candidates & set(hidden)), default=0)
-    for column in mostly_sites.difference(hidden):
-        lone_count = sum(cell.is_alone for cell in domains[column])
-        has_enough = lone_count > 0 and lone_count >= hidden_count / 2
-        if has_enough and not _header_has_word(keys, column, _OTHER_URL_WORDS):
-            candidates.difference_update(hidden)
+    for column in likely_sites.difference(hidden):
+        has_other_urls = _header_has_word(keys, column, _OTHER_URL_WORDS)
+        if not has_other_urls and _can_replace_hidden(domains[column], hidden_count):
+            candidates = candidates.difference(hidden)
             break
 
     ranks = _rank_headers(names)
@@ -390,9 +404,15 @@ def _choose_domain_columns(
     if exact_columns and not mostly_domains:
         return {min(exact_columns, key=lambda column: ranks[column])}, True
 
-    guessed = mostly_sites or mostly_domains or candidates
+    guessed = likely_sites or mostly_domains or candidates
     visible = guessed.difference(hidden)
     return visible or guessed, False
+
+
+def _can_replace_hidden(cells: Sequence[_DomainCell], hidden_count: int) -> bool:
+    """Return whether a visible column has at least half as many domains as a hidden one."""
+    lone_count = sum(cell.is_alone for cell in cells)
+    return lone_count > 0 and lone_count >= hidden_count / 2
 
 
 def _count_filled_cells(body: Sequence[_DataRow]) -> Counter[int]:

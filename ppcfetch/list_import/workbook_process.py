@@ -185,13 +185,17 @@ def _to_lines(first_index: int, last_index: int) -> range:
 
 
 def _fill_merged_cells(rows: _Rows, areas: list[_Area], budget: _Budget) -> None:
-    """Repeat the text of each merged cell in the rows below it, unless it may be a domain."""
+    """Repeat a merged cell's text, such as "Rivals", in each of its rows.
+
+    A domain is not repeated, because it would be imported once for each row.
+    """
     lines = list(rows)
     for area in areas:
         if area.kind is not _Kind.MERGED:
             continue
         column = area.columns.start
-        text = "".join(rows.get(area.lines.start, [])[column : column + 1])  # "" if there is none
+        top_row = rows.get(area.lines.start, [])
+        text = top_row[column] if column < len(top_row) else ""
         if not text or _DOMAIN_HINT_PATTERN.search(text):
             continue
         for line in _lines_within(lines, range(area.lines.start + 1, area.lines.stop)):
@@ -310,6 +314,7 @@ def _parse_range(cells: str) -> tuple[range, range] | None:
     corners = [(int(line), _column_number(letters)) for letters, line in references]
     if not corners:
         return None
+    # The corners may come in either order. The letters count columns from 1, and we from 0.
     (top, left), (bottom, right) = min(corners), max(corners)
     return range(top, bottom + 1), range(left - 1, max(left, right))
 

@@ -111,6 +111,7 @@ def cancel_orphans(
             orphan_ids = [check.id for check in unwatched if not check.is_listed]
             listed_ids = [check.id for check in unwatched if check.is_listed]
             job_ids = _withdraw(connection, orphan_ids, requesters)
+            # A list still wants these checks, so only the schedule's request ends.
             job_ids += _withdraw(connection, listed_ids, [schedule])
             cancel(connection, job_ids, JOB_HOOKS)
             cancelled += len(job_ids)
@@ -143,15 +144,15 @@ def _read_unwatched(
     connection: Connection, check_ids: Sequence[int], user_id: int, *, is_leaving: bool
 ) -> Sequence[Row[Any]]:
     """Return the checks whose domains the user no longer watches, and whether each `is_listed`."""
+    is_watched = t"""EXISTS (
+        SELECT FROM ({wanted_domains_sql(user_id)}) watched WHERE watched.domain = fetches.domain
+    )"""
+    if is_leaving:
+        is_watched = t"false"  # The account's watches are about to be deleted.
     unwatched_checks = t"""
         SELECT id, {_is_listed_sql(user_id, is_leaving=is_leaving)} AS is_listed
         FROM fetches
-        WHERE id = ANY(CAST({check_ids} AS bigint[]))
-            AND NOT EXISTS (
-                SELECT FROM ({wanted_domains_sql(user_id)}) watched
-                WHERE watched.domain = fetches.domain
-                    AND NOT {is_leaving}  -- The watches of a leaving account no longer count.
-            )
+        WHERE id = ANY(CAST({check_ids} AS bigint[])) AND NOT {is_watched}
     """
     return run_sql(connection, unwatched_checks).all()
 
@@ -160,6 +161,9 @@ def _is_listed_sql(user_id: int, *, is_leaving: bool) -> Template:
     """Return SQL for whether a list still justifies the user's check of `fetches.domain`."""
     is_user_enabled = t"EXISTS (SELECT FROM users WHERE id = {user_id} AND disabled_at IS NULL)"
     is_inheritable = t"(lists.for_team OR lists.shared)"
+    is_own_list = t"lists.user_id = {user_id}"
+    if is_leaving:  # The account's private lists are about to be deleted.
+        is_own_list = t"{is_own_list} AND {is_inheritable}"
     return t"""
         EXISTS (
             SELECT FROM list_domains
@@ -168,9 +172,7 @@ def _is_listed_sql(user_id: int, *, is_leaving: bool) -> Template:
             WHERE list_domains.domain = fetches.domain
                 AND list_owner.disabled_at IS NULL
                 AND CASE
-                    -- The user's own lists count, except those that are about to be deleted.
-                    WHEN {is_user_enabled}
-                    THEN lists.user_id = {user_id} AND ({is_inheritable} OR NOT {is_leaving})
+                    WHEN {is_user_enabled} THEN {is_own_list}
                     -- The account is disabled or gone, and others may have inherited its lists.
                     ELSE {is_inheritable}
                 END

@@ -13,7 +13,8 @@ from typing import Any
 from sqlalchemy import Connection
 
 from ppcfetch.formatting import LOCALE
-from ppcfetch.lists.rows import ListedDomain, Standing, domains_shown_in
+from ppcfetch.lists.list_domains import domains_shown_in
+from ppcfetch.lists.rows import ListedDomain, Standing
 from ppcfetch.verdicts import Verdict
 
 

@@ -74,6 +74,7 @@ class ListEdit:
 
     name: str | None = None
     is_watched: bool | None = None
+    """True to watch the list, False to stop watching it, and None to leave that as it is."""
     clients: Sequence[DomainName] = ()
     """The clients to add. A domain that the list already has keeps its role."""
     rivals: Sequence[DomainName] = ()
@@ -210,15 +211,15 @@ class Lists:
                     watch_list(connection, list_id, user_id)
                 if not shared:
                     _delete_non_editor_reports(connection, list_id)
-            released: Sequence[str] = ()
+            maybe_unwanted: Sequence[str] = ()
             if before.shared and not shared:
                 # Those who can no longer see the list no longer watch it.
-                released = _read_domains(connection, list_id)
-        cancel_unwanted(self._writing, released)
+                maybe_unwanted = _read_domains(connection, list_id)
+        cancel_unwanted(self._writing, maybe_unwanted)
 
     def edit(self, list_id: int, user_id: int, edit: ListEdit, *, accepts_losses: bool) -> None:
         """Make all of the changes or none. UnacceptedLosses names the losses of all of them."""
-        released = [domain.name for domain in edit.removed]
+        maybe_unwanted = [domain.name for domain in edit.removed]
         with translate_db_errors(), self._writing.begin() as connection:
             if edit.needs_editor:
                 before = require_editor(connection, list_id, user_id)
@@ -234,10 +235,10 @@ class Lists:
                     _extend_list(connection, list_id, user_id, edit.clients, rivals=edit.rivals)
                 if edit.is_watched:
                     watch_list(connection, list_id, user_id)
-                elif edit.is_watched is not None:
+                elif edit.is_watched is False:
                     unwatch_list(connection, list_id, user_id)
-                    released += _read_domains(connection, list_id)
-        cancel_unwanted(self._writing, released)
+                    maybe_unwanted += _read_domains(connection, list_id)
+        cancel_unwanted(self._writing, maybe_unwanted)
 
     def set_for_team(
         self, list_id: int, user_id: int, *, for_team: bool, accepts_losses: bool = True
@@ -247,23 +248,15 @@ class Lists:
             may_open = is_member(connection, user_id, lock=True)
             if require_owner(connection, list_id, user_id).for_team == for_team:
                 return
-            if for_team and not may_open:
-                raise NotAllowedNow(_("Only colleagues and operators can open a list to the team."))
-            # `log_edit` logs only changes to team lists, so closing must be logged beforehand.
-            if not for_team:
-                log_edit(connection, list_id, user_id, "closed it to the team")
-            with (
-                refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
-                keeping_team_verdicts(connection, list_id),
-            ):
-                run_sql(connection, t"UPDATE lists SET for_team = {for_team} WHERE id = {list_id}")
-                if not for_team:
-                    revoke_team_access(connection, list_id)
             if for_team:
-                log_edit(connection, list_id, user_id, "opened it to the team")
+                if not may_open:
+                    refusal = _("Only colleagues and operators can open a list to the team.")
+                    raise NotAllowedNow(refusal)
+                _open_to_team(connection, list_id, user_id, accepts_losses=accepts_losses)
                 return
-            released = _read_domains(connection, list_id)
-        cancel_unwanted(self._writing, released)
+            _close_to_team(connection, list_id, user_id, accepts_losses=accepts_losses)
+            maybe_unwanted = _read_domains(connection, list_id)
+        cancel_unwanted(self._writing, maybe_unwanted)
 
     def require_editor(self, list_id: int, user_id: int) -> None:
         """Raise unless the user may edit the list."""
@@ -391,8 +384,8 @@ class Lists:
             run_sql(connection, t"SELECT FROM lists WHERE id = {list_id} FOR UPDATE")
             with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
                 unwatch_list(connection, list_id, user_id)
-            released = _read_domains(connection, list_id)
-        cancel_unwanted(self._writing, released)
+            maybe_unwanted = _read_domains(connection, list_id)
+        cancel_unwanted(self._writing, maybe_unwanted)
 
     def cancel(self, list_id: int, user_id: int) -> int:
         """Cancel the checks that any editor requested for a list; return how many.
@@ -468,6 +461,30 @@ def _count_own_lists(connection: Connection, user_id: int) -> int:
 
 def _read_domains(connection: Connection, list_id: int) -> Sequence[str]:
     return run_sql(connection, list_domains_sql(list_id)).scalars().all()
+
+
+def _open_to_team(
+    connection: Connection, list_id: int, user_id: int, *, accepts_losses: bool
+) -> None:
+    with (
+        refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
+        keeping_team_verdicts(connection, list_id),
+    ):
+        run_sql(connection, t"UPDATE lists SET for_team = true WHERE id = {list_id}")
+    log_edit(connection, list_id, user_id, "opened it to the team")
+
+
+def _close_to_team(
+    connection: Connection, list_id: int, user_id: int, *, accepts_losses: bool
+) -> None:
+    # `log_edit` logs only changes to team lists, so it has to come first.
+    log_edit(connection, list_id, user_id, "closed it to the team")
+    with (
+        refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
+        keeping_team_verdicts(connection, list_id),
+    ):
+        run_sql(connection, t"UPDATE lists SET for_team = false WHERE id = {list_id}")
+        revoke_team_access(connection, list_id)
 
 
 def _delete_non_editor_reports(connection: Connection, list_id: int) -> None:

@@ -17,11 +17,9 @@ from typing import Any
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, JOIN_COUNT_SQL, Extent, extents_of
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.errors import NotFound
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -53,15 +51,15 @@ LEFT JOIN domains ON domains.domain = listed.domain
 {JOIN_COUNT_SQL}
 """
 # `checked_at` is the time of the last complete check, and `attempted_at` that of any check.
-# `is_missing` means that the cached summary is missing or stale.
 # `has_failed` looks only at the latest check, so a newer running or complete check resets it.
 ROW_STATE_COLUMNS = t"""
 listed.domain, listed.is_rival,
-domains.checked_at, domains.attempted_at, domains.ads, {LACKS_SUMMARY_SQL} AS is_missing,
+domains.checked_at, domains.attempted_at, domains.ads,
+{LACKS_SUMMARY_SQL} AS lacks_summary,
 -- PostgreSQL hashes these subqueries once. Until its statistics know of a list that has just grown,
 -- it would run a join as a nested loop over all unfinished checks for each domain.
-listed.domain IN (SELECT domain FROM fetches WHERE state = 'active') AS is_running,
-listed.domain IN (SELECT domain FROM stopped_checks) AS is_asking,
+listed.domain IN (SELECT domain FROM fetches WHERE state = 'active') AS is_being_checked,
+listed.domain IN (SELECT domain FROM stopped_checks) AS awaits_agreement,
 domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
     SELECT state IN ('failed', 'partial') AND NOT needs_consent FROM fetches
     WHERE domain = listed.domain ORDER BY id DESC LIMIT 1
@@ -102,9 +100,8 @@ class ListedDomain:
     """When the last complete check ended."""
     attempted_at: datetime | None = None
     """When the last check ended, whatever its outcome."""
-    is_running: bool = False
-    """Whether a check is in progress."""
-    is_asking: bool = False
+    is_being_checked: bool = False
+    awaits_agreement: bool = False
     """Whether its check stopped at a spending limit, and needs a user's agreement to continue."""
     active: int | None = None
     """The number of active ads, out of `ads` in total."""
@@ -113,8 +110,7 @@ class ListedDomain:
     """The advertiser to show: an active "somebody else" if any, else the most active one."""
     advertiser: str | None = None
     """That advertiser's name."""
-    payers: int = 0
-    """The number of advertisers with active ads."""
+    active_advertiser_count: int = 0
     verdict: Verdict | None = None
     """The verdict on `advertiser_id`; None if it is not reviewed."""
     active_of_other: int | None = None
@@ -129,13 +125,13 @@ class ListedDomain:
     unreviewed_names: Sequence[str] = ()
     """The names of up to `MAX_NAMES` unreviewed advertisers, the newest first."""
     unreviewed_ids: Sequence[str] = ()
-    twins: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
+    unique_names: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """Unambiguous labels, by ID, for advertisers that share their name with another."""
     is_rival: bool = False
     largest: LargestAdvertiser | None = None
     """The advertiser with the most active ads, if it differs from `advertiser_id`."""
     running_ads: int | None = None
-    """The number of ads shown within 3 days of the check. It is unrelated to `is_running`."""
+    """The number of ads shown within 3 days of the check."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
     """How much of the domain's ads the checks have read."""
 
@@ -169,13 +165,13 @@ class ListedDomain:
         if self.largest is None:
             return self.payer_label
         largest_id = self.largest.advertiser_id
-        return self.twins.get(largest_id) or sanitise_text(self.largest.name) or largest_id
+        return self.unique_names.get(largest_id) or sanitise_text(self.largest.name) or largest_id
 
     @property
     def payer_label(self) -> str | None:
         """The display name of `advertiser_id`."""
         return (
-            self.twins.get(self.advertiser_id or "")
+            self.unique_names.get(self.advertiser_id or "")
             or sanitise_text(self.advertiser)
             or self.advertiser_id
         )
@@ -183,7 +179,9 @@ class ListedDomain:
     @property
     def unreviewed_label(self) -> str:
         """The display name of the newest unreviewed advertiser."""
-        return self.twins.get(self.unreviewed_ids[0]) or sanitise_text(self.unreviewed_names[0])
+        return self.unique_names.get(self.unreviewed_ids[0]) or sanitise_text(
+            self.unreviewed_names[0]
+        )
 
     @property
     def is_warning(self) -> bool:
@@ -218,12 +216,15 @@ def read_some_rows(
 
 def _rows_sql(list_id: int) -> Template:
     """Return a query with one row for each domain of a list. It ends in its WHERE clause."""
-    # In a summary, `advertiser_id` has the most active ads, and `own` says whether it is proven to
-    # be the domain's own account. `strangers` are the active advertisers without such proof.
+    # `ListRowSummary` explains the columns of `summary`.
     return t"""
-        SELECT {ROW_STATE_COLUMNS}, now() AS now, summary.active, summary.new, summary.payers,
-            summary.own, summary.strangers, summary.first_shown, summary.last_shown,
-            summary.advertiser_id, {EXTENT_COLUMNS},
+        SELECT {ROW_STATE_COLUMNS}, {EXTENT_COLUMNS},
+            now() AS now,
+            summary.active, summary.new, summary.first_shown, summary.last_shown,
+            summary.payers AS active_advertiser_count,
+            summary.strangers AS unproven_ids,
+            summary.advertiser_id,
+            summary.own AS is_own_account,
             (SELECT name FROM advertisers WHERE advertiser_id = summary.advertiser_id) AS name
         {FROM_LIST_DOMAINS_SQL}
         WHERE listed.list_id = {list_id}
@@ -235,7 +236,7 @@ def _build_rows(
 ) -> Sequence[ListedDomain]:
     db_rows = as_named_tuples(result_rows)
     summaries: dict[str, _Summary] = {row.domain: row for row in db_rows if row.checked_at}
-    if uncached_domains := [row.domain for row in db_rows if row.is_missing]:
+    if uncached_domains := [row.domain for row in db_rows if row.lacks_summary]:
         for summary in summarise(connection, uncached_domains):
             summaries[summary.domain] = summary
     verdicts = _read_verdicts(connection, list(summaries), viewer)
@@ -253,8 +254,8 @@ def _build_rows(
             DomainName(domain),
             _standing(db_row, extents[domain], summaries.get(domain)),
             attempted_at=db_row.attempted_at,
-            is_running=db_row.is_running,
-            is_asking=db_row.is_asking,
+            is_being_checked=db_row.is_being_checked,
+            awaits_agreement=db_row.awaits_agreement,
             is_rival=db_row.is_rival,
             extent=extents[domain],
         )
@@ -294,7 +295,9 @@ def _read_advertiser_names(connection: Connection, ids: list[str]) -> Mapping[st
 
 
 def _unreviewed_ids(summary: _Summary, verdicts: _Verdicts) -> Sequence[str]:
-    return [advertiser_id for advertiser_id in summary.strangers if advertiser_id not in verdicts]
+    return [
+        advertiser_id for advertiser_id in summary.unproven_ids if advertiser_id not in verdicts
+    ]
 
 
 def _standing(db_row: Row[Any], extent: Extent, summary: _Summary | None) -> Standing:
@@ -315,7 +318,7 @@ def _fill_numbers(row: ListedDomain, db_row: Row[Any], summary: _Summary) -> Non
     row.running_ads = db_row.running_ads
     row.active = summary.active
     row.new = summary.new
-    row.payers = summary.payers
+    row.active_advertiser_count = summary.active_advertiser_count
     row.first_shown = summary.first_shown
     row.last_shown = summary.last_shown
 
@@ -327,7 +330,9 @@ def _fill_advertisers(
         stored_verdict = None
         if advertiser_id and advertiser_id in verdicts:
             stored_verdict = Verdict(verdicts[advertiser_id].verdict)
-        return effective_verdict(stored_verdict, is_proven=summary.own)
+        # The proof concerns the most active advertiser. Any other that is passed in has a stored
+        # verdict, which takes precedence.
+        return effective_verdict(stored_verdict, is_proven=summary.is_own_account)
 
     # Show the largest active "somebody else" as a warning, or else the most active advertiser.
     row.advertiser_id = summary.advertiser_id
@@ -387,36 +392,4 @@ def with_unique_names(
     ids |= {row.unreviewed_ids[0] for row in rows if row.unreviewed_ids}
     ids |= {row.largest.advertiser_id for row in rows if row.largest}
     labels = read_disambiguated_names(connection, ids)
-    return [replace(row, twins=labels) for row in rows]
-
-
-def domains_of_list(connection: Connection, list_id: int) -> Sequence[DomainName]:
-    """Return a list's sorted domains, for operators: no permission is needed. Raises: NotFound."""
-    if run_sql(connection, t"SELECT id FROM lists WHERE id = {list_id}").scalar() is None:
-        raise NotFound(f"there is no list {list_id}")
-    query = t"SELECT domain FROM list_domains WHERE list_id = {list_id} ORDER BY domain"
-    return list(map(DomainName, run_sql(connection, query).scalars()))
-
-
-def backlog_of_list(connection: Connection, list_id: int) -> Backlog:
-    """Return the backlog of a list's ads whose text or picture is still to be read."""
-    with_backlog = t"""
-        SELECT domain FROM list_domains WHERE list_id = {list_id} AND domain IN (
-            SELECT domain FROM preview_backlog
-            UNION SELECT domain FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
-        )
-    """
-    return read_backlog(connection, run_sql(connection, with_backlog).scalars().all())
-
-
-def domains_shown_in(connection: Connection, list_id: int, country: str) -> frozenset[str]:
-    """Return the domains of a list with ads that were seen in a country."""
-    query = t"""
-        SELECT domain FROM list_domains WHERE list_id = {list_id} AND EXISTS (
-            SELECT FROM ad_content
-            WHERE ad_content.domain = list_domains.domain AND countries IS NOT NULL
-                AND {country} = ANY(countries)
-            OFFSET 0  -- Makes PostgreSQL test each domain, instead of turning this into a join.
-        )
-    """
-    return frozenset(run_sql(connection, query).scalars())
+    return [replace(row, unique_names=labels) for row in rows]

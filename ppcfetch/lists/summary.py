@@ -44,7 +44,8 @@ LEFT JOIN domain_summaries summary ON summary.domain = domains.domain
 LACKS_SUMMARY_SQL = t"""
 (domains.checked_at IS NOT NULL AND summary.attempted_at IS DISTINCT FROM domains.attempted_at)
 """
-"""Whether a checked domain has no stored summary, or only a stale one."""
+"""Whether a checked domain has no stored summary, or only a stale one. Both tables store when the
+last check ended, as `attempted_at`, so they differ if a check has ended since the summary."""
 
 SUMMARY_BATCH_SIZE = 200
 """One call of `store_missing_summaries` stores at most this many summaries."""
@@ -54,21 +55,17 @@ TOP_ADVERTISERS = 50
 
 @dataclass(frozen=True, slots=True)
 class ListRowSummary:
-    """A domain's numbers and advertisers, before any user's verdicts on advertisers are applied.
-
-    Most fields are named after their columns in `domain_summaries`.
-    """
+    """A domain's numbers and advertisers, before any user's verdicts on advertisers are applied."""
 
     domain: str
     check_id: int | None
     """The last complete check, or None if there is none."""
     active: int
-    payers: int
-    """The number of advertisers with active ads."""
+    active_advertiser_count: int
     advertiser_id: str | None
     """The advertiser with the most active ads."""
     name: str | None
-    own: bool
+    is_own_account: bool
     """Whether the stored ads prove that this advertiser is the domain's own account."""
     first_shown: datetime | None
     last_shown: datetime | None
@@ -76,9 +73,9 @@ class ListRowSummary:
     """When the last check ended, whatever its outcome."""
     new: int = 0
     """The number of ads first shown in the 7 days before the check."""
-    namesakes: Sequence[str] = ()
+    own_account_ids: Sequence[str] = ()
     """The IDs of the active advertisers that are proven to be the domain's own accounts."""
-    strangers: Sequence[str] = ()
+    unproven_ids: Sequence[str] = ()
     """The IDs of all other active advertisers, the newest first."""
     quiet: int = 0
     """The number of ads that became inactive in the 7 days before the check."""
@@ -114,7 +111,9 @@ def store_missing_summaries(engine: Engine) -> int:
             UNION ALL SELECT domain FROM watches
             UNION ALL SELECT domain FROM brand_alerts
         )
-        LIMIT {SUMMARY_BATCH_SIZE:literal} FOR SHARE OF domains SKIP LOCKED
+        LIMIT {SUMMARY_BATCH_SIZE:literal}
+        -- No check of these domains can end meanwhile, so no newer summary is overwritten.
+        FOR SHARE OF domains SKIP LOCKED
     """
     with translate_db_errors(), engine.begin() as connection:
         if missing := run_sql(connection, stale_domains).scalars().all():
@@ -176,10 +175,10 @@ def _upsert_summary(connection: Connection, summary: ListRowSummary) -> None:
     upsert = t"""
         INSERT INTO domain_summaries (domain, fetch_id, active, payers, advertiser_id, own,
             first_shown, last_shown, attempted_at, new, namesakes, strangers, quiet)
-        VALUES ({summary.domain}, {summary.check_id}, {summary.active}, {summary.payers},
-            {summary.advertiser_id}, {summary.own}, {summary.first_shown}, {summary.last_shown},
-            {summary.attempted_at}, {summary.new}, {summary.namesakes}, {summary.strangers},
-            {summary.quiet})
+        VALUES ({summary.domain}, {summary.check_id}, {summary.active},
+            {summary.active_advertiser_count}, {summary.advertiser_id}, {summary.is_own_account},
+            {summary.first_shown}, {summary.last_shown}, {summary.attempted_at}, {summary.new},
+            {summary.own_account_ids}, {summary.unproven_ids}, {summary.quiet})
         ON CONFLICT (domain) DO UPDATE SET
             fetch_id = excluded.fetch_id, active = excluded.active, payers = excluded.payers,
             advertiser_id = excluded.advertiser_id, own = excluded.own,
@@ -192,25 +191,25 @@ def _upsert_summary(connection: Connection, summary: ListRowSummary) -> None:
 
 def _summary_from_row(row: Row[Any], own_accounts: Collection[AdvertiserKey]) -> ListRowSummary:
     active_ids = row.active_ids or ()
-    own_ids, other_ids = [], []
+    own_ids, unproven_ids = [], []
     for advertiser_id in active_ids:
         if (row.domain, advertiser_id) in own_accounts:
             own_ids.append(advertiser_id)
         else:
-            other_ids.append(advertiser_id)
+            unproven_ids.append(advertiser_id)
     return ListRowSummary(
         domain=row.domain,
         check_id=row.fetch_id,
         active=row.active,
-        payers=len(active_ids),
+        active_advertiser_count=len(active_ids),
         advertiser_id=row.advertiser_id,
         name=row.name,
-        own=(row.domain, row.advertiser_id) in own_accounts,
+        is_own_account=(row.domain, row.advertiser_id) in own_accounts,
         first_shown=row.first_shown,
         last_shown=row.last_shown,
         attempted_at=row.attempted_at,
         new=row.new,
-        namesakes=own_ids,
-        strangers=other_ids,
+        own_account_ids=own_ids,
+        unproven_ids=unproven_ids,
         quiet=row.quiet,
     )

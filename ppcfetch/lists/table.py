@@ -41,7 +41,7 @@ LIST_PAGE_SIZE = 100
 RATE_SAMPLE_PERIOD = timedelta(minutes=10)
 """The checks that ended within this time are used to estimate how long the others will take."""
 
-# Conditions and sort keys on `_table_rows_sql`. `lists.choice` has their twins in Python.
+# Conditions and sort keys on `_table_rows_sql`. `lists.choice` has the same rules in Python.
 _TAB_FILTERS = {
     Tab.ALL: t"true",
     Tab.ACTIVE: t"NOT has_failed AND active > 0",
@@ -152,16 +152,16 @@ def _read_totals_and_page(
     totals_and_page = t"""
         WITH {_table_rows_sql(choice.list_id, viewer)}
         SELECT now() AS now,
-            bool_or(is_missing) AS lacks_summary,
+            bool_or(lacks_summary) AS lacks_summary,
             ARRAY[{join_sql(t", ", tab_counts)}] AS tab_counts,
             CAST(coalesce(sum(to_decide), 0) AS bigint) AS unreviewed,
-            count(*) FILTER (WHERE is_running) AS running,
+            count(*) FILTER (WHERE is_being_checked) AS running,
             count(*) - count(checked_at) AS unread,
             count(*) FILTER (
-                WHERE NOT (is_running OR has_failed)
+                WHERE NOT (is_being_checked OR has_failed)
                     -- The check has not recently stopped to ask whether it may spend more.
-                    AND NOT (is_asking AND attempted_at > {window_start})
-                    AND coalesce(checked_at <= {window_start}, true)
+                    AND NOT (awaits_agreement AND attempted_at > {window_start})
+                    AND (checked_at IS NULL OR checked_at <= {window_start})
             ) AS outdated,
             min(checked_at) AS oldest,
             count(*) FILTER (WHERE attempted_at >= {sample_start}) AS ended,
@@ -202,7 +202,7 @@ def _table_rows_sql(list_id: int, viewer: int) -> Template:
             GROUP BY domain
         ), table_rows AS MATERIALIZED (
             SELECT {ROW_STATE_COLUMNS}, running_ads, active, new, first_shown, last_shown,
-                domains.total_lower,
+                domains.total_lower,  -- The archive says that it has at least this many ads.
                 {IS_LOWER_BOUND_SQL} AS is_lower_bound,
                 {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
                 -- Is any active advertiser marked as somebody else?
@@ -250,12 +250,14 @@ def totals_of(full_list: ListRows, window: timedelta = timedelta.max) -> Totals:
     now, rows = full_list.now, full_list.rows
 
     def age(then: datetime) -> timedelta:
-        return (now or then) - then
+        if now is None:  # Only an empty list has no time.
+            return timedelta(0)
+        return now - then
 
     def is_outdated(row: ListedDomain) -> bool:
-        if row.is_running or row.standing is Standing.FAILED:
+        if row.is_being_checked or row.standing is Standing.FAILED:
             return False
-        if row.is_asking and row.attempted_at and age(row.attempted_at) < window:
+        if row.awaits_agreement and row.attempted_at and age(row.attempted_at) < window:
             return False  # The check recently stopped to ask whether it may spend more.
         return row.checked_at is None or age(row.checked_at) >= window
 
@@ -267,7 +269,7 @@ def totals_of(full_list: ListRows, window: timedelta = timedelta.max) -> Totals:
         now=now,
         tabs={tab: sum(is_in_tab(row, tab) for row in rows) for tab in Tab},
         unreviewed=sum(row.to_decide or 0 for row in rows),
-        running=sum(row.is_running for row in rows),
+        running=sum(row.is_being_checked for row in rows),
         unread=sum(row.checked_at is None for row in rows),
         outdated=sum(is_outdated(row) for row in rows),
         oldest=min((row.checked_at for row in rows if row.checked_at), default=None),

@@ -138,7 +138,7 @@ def _build_record(
     ads_in_period, words_known, are_offers_compared = figures.coverages.get(
         name, (None, None, None)
     )
-    active_advertisers: int | None = row.payers
+    active_advertisers: int | None = row.active_advertiser_count
     if row.checked_at is None:
         # Before the first check, these counts are unknown rather than zero.
         active_advertisers = ads_in_period = words_known = None

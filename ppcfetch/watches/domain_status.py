@@ -53,7 +53,7 @@ class DomainStatus:
     """End of the first incomplete check after the last complete one; None if there is none."""
     name: str | None = None
     """The advertiser's name, if `domain` holds an advertiser ID."""
-    twins: Mapping[str, str] = field(default_factory=dict, hash=False)
+    unique_names: Mapping[str, str] = field(default_factory=dict, hash=False)
     """Distinct labels for advertisers that have the same name, by advertiser ID."""
     running_ads: int | None = None
     """Until a check is complete, this is the provisional count of `lifecycle.early_count`."""
@@ -63,7 +63,11 @@ class DomainStatus:
     @property
     def title(self) -> str:
         """The display name of the domain or advertiser."""
-        return self.twins.get(self.domain.name) or sanitise_text(self.name) or self.domain.unicode
+        return (
+            self.unique_names.get(self.domain.name)
+            or sanitise_text(self.name)
+            or self.domain.unicode
+        )
 
 
 def read_domain_statuses(
@@ -78,7 +82,7 @@ def read_domain_statuses(
         statuses.extend(_read_status_batch(connection, batch, since))
     if not names:
         return statuses
-    return [replace(row, name=names.get(row.domain.name), twins=labels) for row in statuses]
+    return [replace(row, name=names.get(row.domain.name), unique_names=labels) for row in statuses]
 
 
 def read_now(connection: Connection) -> datetime:
@@ -174,35 +178,39 @@ def _count_ads_since_baselines(
 ) -> dict[str, Row[Any]]:
     """Count by domain the ads that are `active`, and those gone `quiet` since the baseline.
 
-    `checks` are rows of `_read_compared_checks`.
+    `checks` are rows of `_read_compared_checks`. With a baseline on 10 March and a latest check on
+    15 March, the ads last shown from 9 to 13 February have gone quiet, and later ones are active.
     """
     domains = [row.domain for row in checks]
     baseline_days = [archive_day(row.baseline_at) for row in checks]
     latest_days = [archive_day(row.checked_at) for row in checks]
-    are_new = [row.baseline_is_after_since for row in checks]
+    are_first_checks = [row.baseline_is_after_since for row in checks]
 
     # `removals` has the days on which a domain's ads were taken down.
     boundaries = t"""
         SELECT
             -- An ad is active if it was last shown after this day.
-            greatest(latest_day - {ACTIVE_PERIOD.days:literal}, max(day)) AS quiet_until,
+            greatest(latest_day - {ACTIVE_PERIOD.days:literal}, max(day)) AS last_quiet_day,
             -- Ads that were taken down before the baseline are not counted.
-            coalesce(max(day) FILTER (WHERE day <= baseline_day AND NOT is_new), '-infinity')
-                AS counted_after
+            coalesce(
+                max(day) FILTER (WHERE day <= baseline_day AND NOT is_first_check), '-infinity'
+            ) AS last_removal_day
         FROM removals
         WHERE domain = given.domain
     """
     # A first check also counts the ads that went quiet in the week before, as its page does.
-    extra_days = t"CASE WHEN is_new THEN {RECENT_PERIOD.days:literal} ELSE 0 END"
+    extra_days = t"CASE WHEN is_first_check THEN {RECENT_PERIOD.days:literal} ELSE 0 END"
     # `ad_days.ended` is the number of ads that were last shown on a day.
     counts = t"""
-        SELECT CAST(coalesce(sum(ended) FILTER (WHERE day > quiet_until), 0) AS bigint) AS active,
-            CAST(coalesce(sum(ended) FILTER (WHERE day <= quiet_until), 0) AS bigint) AS quiet
+        SELECT
+            CAST(coalesce(sum(ended) FILTER (WHERE day > last_quiet_day), 0) AS bigint) AS active,
+            CAST(coalesce(sum(ended) FILTER (WHERE day <= last_quiet_day), 0) AS bigint) AS quiet
         FROM ad_days
         WHERE domain = given.domain
             AND advertiser_id = ''  -- The totals of all the domain's advertisers.
+            -- The ad was still active at the baseline.
             AND day > baseline_day - {ACTIVE_PERIOD.days:literal} - {extra_days}
-            AND day > counted_after
+            AND day > last_removal_day
     """
     counts_by_domain = t"""
         SELECT given.domain, counts.active, counts.quiet
@@ -210,8 +218,8 @@ def _count_ads_since_baselines(
             CAST({domains} AS text[]),
             CAST({baseline_days} AS date[]),
             CAST({latest_days} AS date[]),
-            CAST({are_new} AS boolean[])
-        ) AS given (domain, baseline_day, latest_day, is_new)
+            CAST({are_first_checks} AS boolean[])
+        ) AS given (domain, baseline_day, latest_day, is_first_check)
         CROSS JOIN LATERAL ({boundaries}) boundaries
         CROSS JOIN LATERAL ({counts}) counts
     """

@@ -2,8 +2,8 @@
 
 The site and the API both call this module, so they enforce the same limits. If a provider bills
 each request (a *search*), a check has a *ceiling*, the most searches that it may use. Say Ada's
-button showed a total ceiling of 140. If the checks have since become dearer than that, and dearer
-than an ordinary look-up, none is started.
+button showed a total ceiling of 140. If that ceiling has risen since, no check is started, unless
+their expected cost is within the default ceiling, which needs nobody's agreement.
 """
 
 from collections.abc import Iterable, Sequence
@@ -152,7 +152,7 @@ class UserActions:
     ) -> str:
         """Queue background checks of the outdated domains; return the refusal, if any.
 
-        `BulkRequest` explains `wanted`.
+        `wanted` is SQL for the domains that are still wanted; see `BulkRequest`.
         """
         try:
             targets = list(domains)
@@ -215,21 +215,24 @@ class UserActions:
             raise BudgetUsed(f"{reason} {next_check}".rstrip()) from None
 
     def _verify_accepted_cost(self, domains: Sequence[DomainName], max_age: timedelta) -> bool:
-        """Return whether the ceiling that was shown still covers the checks of the domains.
+        """Return whether the user has accepted the cost, so checks may pass the default ceiling.
 
-        Raises: BudgetUsed if it does not, and they cost more than an ordinary look-up.
+        Raises: BudgetUsed if the cost needs agreement, and has outgrown what the user was shown.
         """
         read = self.catalogue.read
-        if self.is_unattended or read(read_quota) is None:
-            return False
+        if self.is_unattended:
+            return False  # No cost was shown.
+        if read(read_quota) is None:
+            return False  # No provider bills the searches.
         cost = read(read_cost, domains, max_age, self.limits.depth)
-        is_covered = cost.ceiling <= (self.accepts or 0)
-        if not is_covered and cost.searches > read(read_default_ceiling):
+        if cost.ceiling <= (self.accepts or 0):
+            return True
+        if cost.searches > read(read_default_ceiling):
             template = _(
                 "No check was started: that now costs {}, which you have not agreed to yet."
             )
             raise BudgetUsed(template.format(cost.describe()))
-        return is_covered
+        return False  # The checks are cheap enough to need no agreement.
 
 
 def _have_all_failed(connection: Connection, domains: Sequence[DomainName]) -> bool:

@@ -44,10 +44,10 @@ class _BatchKey(NamedTuple):
 
 
 def schedule(  # noqa: PLR0913 - all but one are keyword-only
-    every: timedelta | None,
+    watch_interval: timedelta | None,
     *,
-    watched: Watches,
-    imports: BulkChecks,
+    watches: Watches,
+    bulk_checks: BulkChecks,
     publisher: Publisher,
     pauses: Pauses,
     depth: CheckDepth,
@@ -56,24 +56,24 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
 ) -> int:
     """Request checks of the domains that are due; return how many were requested.
 
-    `every` is the interval of watches, None for never; lists and alerts have their own. If
-    `is_paced`, watches stay within their share of the archive's rate limit. `depth` sets how far
-    back checks read. Each check counts against the `pages_per_day` of a user who wants it.
+    A `watch_interval` of None means never; lists and alerts have their own intervals. If
+    `is_paced`, watches together may use only a fixed part of the archive's rate limit. `depth` sets
+    how far back checks read. Each check counts against the `pages_per_day` of a user who wants it.
 
     Nothing is requested while the bulk pool is paused; due domains stay due.
     """
-    watched.record_current_standstill()
+    watches.record_current_standstill()
     if pauses.pause_of(Pool.BULK) is not None:
         return 0
 
-    # If a listing may have been cut short, a scheduled check reads it again to settle the domain's
-    # size. A look-up does not, because it would have to ask its user to agree to the cost.
+    # If the archive's list of a domain's ads may have been cut short, a scheduled check reads it
+    # again to learn how many there are. A look-up would have to ask its user to agree to that cost.
     depth = replace(depth, settles_size=True)
     page_limit = pages_per_day
     if pages_per_day:
         page_limit = ceil(pages_per_day * SCHEDULED_FRACTION)
-    outside_share, within_share = watched.plan(
-        every, MAX_PER_ROUND, page_limit, is_paced=is_paced, depth=depth
+    outside_share, within_share = watches.plan(
+        watch_interval, MAX_PER_ROUND, page_limit, is_paced=is_paced, depth=depth
     )
     all_due = [*outside_share, *within_share]
     if not all_due:
@@ -85,7 +85,7 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
         batches[_BatchKey(due.user_id, uses_share, due.plan.postpones_full)].append(due)
 
     # A domain that somebody has checked within the shortest of all intervals is not checked again.
-    shortest_interval = min(every or DAY, DAY)
+    shortest_interval = min(watch_interval or DAY, DAY)
     requested = 0
     jobs: list[tuple[int, Pool]] = []
     for key, batch in batches.items():
@@ -102,7 +102,7 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
             newest_page_only=frozenset(due.domain for due in batch if due.plan.is_newest_page),
             wanted=wanted_domains_sql(key.user_id),
         )
-        batch_count, batch_jobs = _request_batch(imports, batch, key.user_id, request)
+        batch_count, batch_jobs = _request_batch(bulk_checks, batch, key.user_id, request)
         requested += batch_count
         jobs += batch_jobs
 
@@ -116,9 +116,9 @@ def _request_batch(
     bulk_checks: BulkChecks, batch: list[DueDomain], user_id: int, request: BulkRequest
 ) -> tuple[int, list[tuple[int, Pool]]]:
     """Continue, replace or start a user's checks; return their number and the jobs to publish."""
-    continued = [due.plan.continues for due in batch if due.plan.continues]
-    results = [bulk_checks.resume(check, user_id, request) for check in continued]
-    requested = len(continued)
+    stopped_checks = [due.plan.continues for due in batch if due.plan.continues]
+    results = [bulk_checks.resume(check, user_id, request) for check in stopped_checks]
+    submitted = len(stopped_checks)
 
     for due in batch:
         if due.plan.replaces:
@@ -128,11 +128,9 @@ def _request_batch(
     if new_domains:
         with suppress(BudgetUsed):  # The domains that did not fit the allowance stay due.
             results.append(bulk_checks.request_checks(new_domains, request))
-            requested += len(new_domains)
+            submitted += len(new_domains)
 
-    jobs: list[tuple[int, Pool]] = []
-    for result in results:
-        jobs += result.jobs
-        # Do not count domains that turned out to be up to date, or to have a check already.
-        requested -= result.fresh + result.active
-    return requested, jobs
+    jobs = [job for result in results for job in result.jobs]
+    # Some domains turn out to be up to date, or to have a check already.
+    unnecessary = sum(result.fresh + result.active for result in results)
+    return submitted - unnecessary, jobs

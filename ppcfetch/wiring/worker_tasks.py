@@ -134,8 +134,8 @@ def _make_scheduler(
     queue_checks = partial(
         schedule,
         settings.schedule_every,
-        watched=Watches(reading=engine, writing=engine),
-        imports=BulkChecks(engine, settings.window),
+        watches=Watches(reading=engine, writing=engine),
+        bulk_checks=BulkChecks(engine, settings.window),
         publisher=RedisPublisher(redis.general, Keys()),
         pauses=pauses,
         depth=settings.depth,

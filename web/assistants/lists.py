@@ -143,7 +143,7 @@ def _choose_period(arguments: ListChoice) -> ReportPeriod:
 def _describe_row(row: ListedDomain, record: Mapping[str, Any], period: ReportPeriod) -> list[str]:
     """Return the lines about one domain. `record` is its row in the API."""
     if row.checked_at is None and not row.extent.is_partial:
-        if row.is_running or row.attempted_at:
+        if row.is_being_checked or row.attempted_at:
             return ["No check is complete yet, so its ads are unknown. get_domain says why."]
         return [never_checked(row.domain)]
 
@@ -164,8 +164,8 @@ def _describe_payers(row: ListedDomain) -> str:
     payers = f"{name} (whose account: {VERDICT_LABELS[row.verdict]})"
     if row.largest:  # The row's advertiser is somebody else, who has fewer ads than this one.
         payers = f"mostly {quote(row.largest_label, MAX_NAME_LENGTH)}, but also {payers}"
-    if row.payers > 1:
-        payers += f", of {row.extent.format_count(row.payers)} active advertisers"
+    if row.active_advertiser_count > 1:
+        payers += f", of {row.extent.format_count(row.active_advertiser_count)} active advertisers"
     checked_on = day(archive_day(row.checked_at))
     if not row.active:
         return f"Paid earlier, but no ad was found for the 30 days to {checked_on}: {payers}."

@@ -19,8 +19,8 @@ from ppcfetch.days import archive_today
 from ppcfetch.formatting import _
 from ppcfetch.lists.choice import RowChoice, Tab
 from ppcfetch.lists.headlines import read_headlines, read_taken_down
+from ppcfetch.lists.list_domains import backlog_of_list
 from ppcfetch.lists.lists import UserDomainList
-from ppcfetch.lists.rows import backlog_of_list
 from ppcfetch.lists.table import LIST_PAGE_SIZE, ListTable, Totals, read_table
 from ppcfetch.lists.team import read_stopped_webhook_authors
 from ppcfetch.lists.third_parties import has_disputed_account

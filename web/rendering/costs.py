@@ -27,7 +27,8 @@ from ppcfetch.checks.permits.room import read_room
 from ppcfetch.checks.permits.rule import Urgency
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, number, plural, rough_duration
-from ppcfetch.lists.rows import Standing, domains_of_list, read_list_rows
+from ppcfetch.lists.list_domains import domains_of_list
+from ppcfetch.lists.rows import Standing, read_list_rows
 from ppcfetch.watches.budget.watch_cost import describe_watch_cost
 from web.http.visitor import current_user, services, site
 from web.rendering.agreements import watch_limit

@@ -8,8 +8,8 @@ from ppcfetch.checks.billing.user_limits import read_used_up_until
 from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
+from ppcfetch.lists.list_domains import domains_of_list
 from ppcfetch.lists.lists import UserDomainList
-from ppcfetch.lists.rows import domains_of_list
 from ppcfetch.pool import Pool
 from ppcfetch.watches.budget.outlook import read_waiting_reasons
 from ppcfetch.watches.next_check import NextCheck, read_next_check

@@ -32,21 +32,27 @@ class AgreedAttempt:
     user_id: int
     check: FirstCheck
     searches_left: int
-    """The unspent part of the agreed maximum. An API client's is set when the check starts."""
+    """The unspent part of the agreed maximum. An API client may agree without seeing a maximum,
+    and then gets `check.maximum`."""
     state: CheckState | None = None
-    """None while the check waits to be started or continued."""
+    """The check's state; None if it has not started, or has stopped at a spending limit."""
     error: str | None = None
     is_replaced: bool = False
     """Whether a newer check of the domain has made this check's paging cursor useless."""
     is_read_all_stopped: bool = False
-    """Whether a check that the watcher continued with "Read all" was stopped after agreeing."""
+    """Whether the watcher also clicked "Read all", and that check was stopped after they agreed."""
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the check waits to be started or continued."""
+        return self.state is None
 
     @property
     def failure(self) -> str:
         """Why the agreement has ended, as a sentence for the watcher; empty while it is valid."""
         if self.state is CheckState.CANCELLED or self.is_read_all_stopped:
             return _("Somebody stopped the check that you agreed to.")
-        if self.state is None and self.searches_left < self.check.minimum:
+        if self.is_waiting and self.searches_left < self.check.minimum:
             if self.is_replaced:
                 return _(
                     "The check that you agreed to had to wait, and must begin again at the top."
@@ -64,7 +70,7 @@ class AgreedAttempt:
             return False
         # If the states differ, the check has run since this attempt was read, and `searches_left`
         # is out of date.
-        return self.state is None or self.state == stopped.state
+        return self.is_waiting or self.state == stopped.state
 
 
 def read_attempts(connection: Connection) -> Sequence[AgreedAttempt]:

@@ -51,7 +51,7 @@ class Outlook:
     shares: DomainShares
     agreed: Sequence[FirstCheck]
     """The first checks that the user has agreed to pay for."""
-    unagreed: Sequence[FirstCheck]
+    awaiting_agreement: Sequence[FirstCheck]
     quota: Quota
     per_day: int | None
     """The operator's limit on a user's searches in 24 hours; None if there is none."""
@@ -93,11 +93,11 @@ class Outlook:
                 reasons[name] = _("The rest of its ads is read next.")
             else:
                 reasons[name] = self._describe_delay(start, _("its ads"))
-        for check in self.unagreed:
-            reasons[check.domain.name] = self._explain_unagreed(check)
+        for check in self.awaiting_agreement:
+            reasons[check.domain.name] = self._explain_missing_agreement(check)
         return reasons
 
-    def _explain_unagreed(self, check: FirstCheck) -> str:
+    def _explain_missing_agreement(self, check: FirstCheck) -> str:
         starts, _shares = self._forecast([check])
         start = starts[check.domain.name]
         if start is Start.NOW:
@@ -200,13 +200,15 @@ def read_outlook(
     checks = read_first_checks(connection, partly_read)
     without_agreement = read_watches_without_agreement(connection, partly_read)
     agreed = []
-    unagreed = []
+    awaiting_agreement = []
     for check in checks:
         if (user_id, check.domain.name) in without_agreement:
-            unagreed.append(check)
+            awaiting_agreement.append(check)
         else:
             agreed.append(check)
-    return Outlook(shares, agreed, unagreed, quota, per_day=read_daily_allowance(connection))
+    return Outlook(
+        shares, agreed, awaiting_agreement, quota, per_day=read_daily_allowance(connection)
+    )
 
 
 def read_waiting_reasons(
@@ -222,8 +224,10 @@ def read_waiting_reasons(
     outlook = read_outlook(connection, user_id, every)
     if outlook is None:
         return {}
-    unagreed = [check for check in outlook.unagreed if check.domain.name in names]
-    reasons = replace(outlook, unagreed=unagreed).explain_waiting()
+    awaiting_agreement = [
+        check for check in outlook.awaiting_agreement if check.domain.name in names
+    ]
+    reasons = replace(outlook, awaiting_agreement=awaiting_agreement).explain_waiting()
     return {name: reasons[name] for name in names & reasons.keys()}
 
 

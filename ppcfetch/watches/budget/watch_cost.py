@@ -106,7 +106,7 @@ def _read_share(
 
 def _searches_a_month(size: DomainSize, every: timedelta, depth: CheckDepth) -> float:
     """Estimate a month of short checks (recent ads only), plus the occasional full check."""
-    checks = _MONTH / every / MEAN_JITTER_FACTOR
+    checks = _MONTH / every / MEAN_JITTER_FACTOR  # Random delays make checks a little rarer.
     full_checks = min(_MONTH / depth.full_every, checks)
     short_cost = estimate_regular_check(size, depth)
     extra_cost_of_full = max(price_check(size, _FULL_CHECK).estimate - short_cost, 0)
@@ -130,16 +130,16 @@ def _describe_effect(
 
     without_new = DomainShares(others, share, days, default_ceiling)
     too_large_before = without_new.too_large()
-    before = _stretch_factors(without_new, too_large_before)
-    after = _stretch_factors(with_new, too_large)
-    stretch = max(after[name] for name in new)
+    old_factors = _stretch_factors(without_new, too_large_before)
+    new_factors = _stretch_factors(with_new, too_large)
+    stretch = max(new_factors[name] for name in new)
     sentences = []
     if stretch > 1:
         template = _("So checks would come only about every {}.")
         sentences.append(template.format(duration(every * stretch)))
     if too_large - too_large_before:
         sentences.append(_("Your largest watch would get only its newest 100 ads read."))
-    elif any(after[name] > before[name] for name in others):
+    elif any(new_factors[name] > old_factors[name] for name in others):
         sentences.append(_("Some of your other watches would be checked less often."))
     elif others:
         sentences.append(_("Your other watches keep their rhythm."))
@@ -159,7 +159,8 @@ def record_watch_costs(connection: Connection) -> None:
     stays hidden until it gets a `position`, a serial number in the news.
     """
     _record_baselines(connection)
-    # A domain is large if it has more ads than a check may read without agreement.
+    # A domain is large if its ads fill more than all but one of the pages that a check may read
+    # without agreement.
     large_above = (read_default_ceiling(connection) - 1) * PAGE_SIZE
     flag_grown_watches = t"""
         UPDATE watch_notices baseline

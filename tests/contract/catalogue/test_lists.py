@@ -73,7 +73,12 @@ def test_the_end_of_a_check_stores_what_lists_show(engine: Engine, catalogue: Ca
     assert len(summaries) == 3
     assert read(catalogue) == stored
     shoes = stored["shoes"]
-    assert (shoes.active, shoes.ads, shoes.payers, shoes.advertiser) == (4, 7, 2, "Shoes Ltd")
+    assert (shoes.active, shoes.ads, shoes.active_advertiser_count, shoes.advertiser) == (
+        4,
+        7,
+        2,
+        "Shoes Ltd",
+    )
     assert shoes.verdict is Verdict.OWN
     assert overview.largest_advertiser == "Shoes Ltd"
     assert {name: row.standing for name, row in stored.items()} == {
@@ -114,8 +119,8 @@ def test_a_check_that_waits_for_agreement_is_not_running(
 
     found = read(catalogue)
 
-    assert (found["unread"].is_running, found["unread"].is_asking) == (False, True)
-    assert (found["quiet"].is_running, found["quiet"].is_asking) == (True, False)
+    assert (found["unread"].is_being_checked, found["unread"].awaits_agreement) == (False, True)
+    assert (found["quiet"].is_being_checked, found["quiet"].awaits_agreement) == (True, False)
 
 
 @pytest.mark.proof

@@ -234,8 +234,8 @@ class BilledSite:
         sweep = partial(
             schedule,
             settings.schedule_every,
-            watched=self.postgres.watches,
-            imports=self.postgres.imports,
+            watches=self.postgres.watches,
+            bulk_checks=self.postgres.imports,
             publisher=self.worker,
             pauses=self.postgres.pauses,
             depth=settings.depth,

@@ -65,7 +65,7 @@ class Domain:
         own = {one.advertiser_id for one in payers if one.verdict is Verdict.OWN}
         others = {one.advertiser_id for _, one in self.read(read_third_parties, [self.name], 1)}
         assert others == {one.advertiser_id for one in payers if one.suggested}
-        assert set(self.read(summarise, [self.name.name])[0].namesakes) == own
+        assert set(self.read(summarise, [self.name.name])[0].own_account_ids) == own
         return own
 
 

@@ -43,8 +43,8 @@ def limit(postgres, rate, per_day=None):
 def sweep(postgres, every=DAY, *, is_paced=True):
     return schedule(
         every,
-        watched=postgres.watches,
-        imports=postgres.imports,
+        watches=postgres.watches,
+        bulk_checks=postgres.imports,
         publisher=FakeRedis(lambda: 0.0),
         pauses=postgres.pauses,
         depth=CheckDepth(),

@@ -25,8 +25,8 @@ def once(postgres: RealRig, redis: FakeRedis) -> int:
     """Run one round of the schedule."""
     return schedule(
         DAY,
-        watched=postgres.watches,
-        imports=postgres.imports,
+        watches=postgres.watches,
+        bulk_checks=postgres.imports,
         publisher=redis,
         pauses=postgres.pauses,
         depth=CheckDepth(),

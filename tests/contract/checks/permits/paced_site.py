@@ -333,8 +333,8 @@ class PacedSite(Scheduler):
         postgres.run("UPDATE watches SET created_at = now() - interval '2 days'")
         while schedule(
             timedelta(days=1),
-            watched=postgres.watches,
-            imports=postgres.imports,
+            watches=postgres.watches,
+            bulk_checks=postgres.imports,
             publisher=self,
             pauses=postgres.pauses,
             depth=self.settings.depth,

@@ -46,8 +46,8 @@ def test_a_waiting_check_ends_and_its_watch_resumes_from_the_same_page(empty_dat
 
         asked = schedule(
             timedelta(days=1),
-            watched=postgres.watches,
-            imports=postgres.imports,
+            watches=postgres.watches,
+            bulk_checks=postgres.imports,
             publisher=SimpleNamespace(publish=len),
             pauses=postgres.pauses,
             depth=CheckDepth(),

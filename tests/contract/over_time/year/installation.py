@@ -275,8 +275,8 @@ class Installation:
     def schedule(self):
         schedule(
             self.settings.schedule_every,
-            watched=self.worker.watches,
-            imports=self.worker.imports,
+            watches=self.worker.watches,
+            bulk_checks=self.worker.imports,
             publisher=self.site.services.publisher,
             pauses=self.worker.pauses,
             depth=self.site.config.depth,
