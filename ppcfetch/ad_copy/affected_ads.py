@@ -187,7 +187,6 @@ def _raise_share(history: PhraseHistory, event: CopyEvent, ad_count: int, day: d
 
 
 def _count_running(history: PhraseHistory, day: date) -> int:
-    """Count the domain's running ads, as at least 1."""
     count_on_day = history.count_ads(ALL_ADVERTISERS, day)
     # The archive lists some ads late, so the count of a few days earlier may be more complete.
     earlier_count = history.count_ads(ALL_ADVERTISERS, day - ARCHIVE_LAG)

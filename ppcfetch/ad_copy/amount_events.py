@@ -72,14 +72,8 @@ def reevaluate(
         if claim.old and not has_old_resumed:
             event.restate(build_amount_event(history, log, evidence, claim))
 
-    if event.is_doubted and _are_both_confirmed(history, new, old):
-        event.is_doubted = False
-
-
-def _are_both_confirmed(history: PhraseHistory, new: list[Sighting], old: list[Sighting]) -> bool:
-    if old and not history.is_amount_confirmed(old):
-        return False
-    return history.is_amount_confirmed(new)
+    if event.is_doubted and history.is_amount_confirmed(new):
+        event.is_doubted = bool(old) and not history.is_amount_confirmed(old)
 
 
 def _choose_series_key(

@@ -64,7 +64,6 @@ def classify_change(old: Terms, new: Terms) -> tuple[CopyChangeKind, float]:
 def _has_direction(
     old: Terms, new: Terms, changed_pairs: Sequence[tuple[OfferTerm, OfferTerm]]
 ) -> bool:
-    """Return whether the first changed amount can be said to have gone up or down."""
     before, after = changed_pairs[0]
     changed_roles = [new_term.role for _old_term, new_term in changed_pairs]
     if not _DIRECTED_ROLES.issuperset(changed_roles):

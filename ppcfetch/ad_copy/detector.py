@@ -214,7 +214,6 @@ class CopyChangeDetector:
     def _classify_phrase(
         self, day: date, sightings: list[Sighting], *, is_reported: bool
     ) -> CopyEvent:
-        """Return a new phrase's event: a changed number, a rewording, a message or a rarity."""
         phrase = best_phrase(sightings)
         with_other_number = self._by_numberless_key.get(numberless_key(phrase))
         if with_other_number:
@@ -227,7 +226,6 @@ class CopyChangeDetector:
         return build_event(CopyChangeKind.RARE_PHRASE, day, sightings)
 
     def _remember_words(self, sightings: Iterable[Sighting]) -> None:
-        """Remember the words of these phrases, so that later ads with those words are not new."""
         last_by_phrase = {sighting.phrase.id: sighting for sighting in sightings}
         for sighting in last_by_phrase.values():
             self._known_words.update(sighting.phrase.words)
@@ -264,7 +262,6 @@ def quote_offers(
 
 
 def _completeness(sightings: Sequence[Sighting]) -> tuple[bool, bool, int, bool]:
-    """Return a sort key that is higher for offers that state more."""
     offer = sightings[0].phrase
     terms = terms_of(offer)
     return offer.says_was, offer.is_offer, len(terms.amounts), bool(terms.detail)

@@ -111,7 +111,6 @@ class EndingDetector:
         return CopyChangeKind.OFFER_ENDED
 
     def _is_ending_reported(self, topic: int, last_shown: date) -> bool:
-        """Return whether a topic has an ending already, and has not been shown since."""
         ending = self._log.ended.get(topic)
         if ending is None:
             return False

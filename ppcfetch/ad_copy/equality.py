@@ -9,6 +9,7 @@ From $60 - Oakly" does not. There are two tests, for `evidence_levels`:
 
 A *bare* amount, like "From $80", names no product. An offer's `own_words` are its text with `#` for
 amounts, plus its headline if it is bare. Its `subject` is those words without the stop words.
+A *sighting* is an offer in one ad. Phrases with the same meaning or amount share a *topic*.
 """
 
 import re
@@ -65,7 +66,7 @@ def are_equal_ads(history: PhraseHistory, new: Sighting, old: Sighting) -> bool:
         if new_phrase.text == old_phrase.text:
             continue
         # Another phrase may repeat the offer's change of amount, but make no change of its own.
-        if not _changed_values(new_phrase, old_phrase) <= offer_change:
+        if not offer_change.issuperset(_changed_values(new_phrase, old_phrase)):
             return False
     return True
 
@@ -114,14 +115,14 @@ def are_comparable(history: PhraseHistory, new: Sighting, old: Sighting) -> bool
 
     # Differently worded offers need a bare amount, and an old ad that stopped just before the new.
     day = new.version.first_day
-    has_just_stopped = day - ARCHIVE_LAG <= old.version.last_day < day
+    has_just_stopped = day - ARCHIVE_LAG <= old.version.last_day < day  # In the last three days.
     if not has_just_stopped or not (old.phrase.is_bare or new.phrase.is_bare):
         return False
     if not can_replace(terms_of(old.phrase), terms_of(new.phrase)):
         return False
     # The new offer must also name the old product.
     product_words = _product_words(history, old, day)
-    return bool(product_words) and product_words <= new.phrase.subject
+    return bool(product_words) and product_words.issubset(new.phrase.subject)
 
 
 def _product_words(history: PhraseHistory, sighting: Sighting, day: date) -> set[str]:
@@ -148,7 +149,6 @@ def _product_words(history: PhraseHistory, sighting: Sighting, day: date) -> set
 
 @lru_cache(maxsize=1_000)
 def _differ_in_one_amount(new: Phrase, old: Phrase) -> bool:
-    """Return whether two offers have the same wording, and differ in exactly one amount."""
     is_comparable = is_same_wording(new, old) and can_replace(terms_of(old), terms_of(new))
     return is_comparable and len(_changed_values(new, old)) == 1
 
@@ -187,7 +187,6 @@ def _changed_values(new: Phrase, old: Phrase) -> set[tuple[object, object]]:
 
 
 def _offer_values(phrase: Phrase) -> list[object]:
-    """Return the values in a phrase that may change: its amounts, including a former price."""
     terms = phrase.terms
     if terms is None:
         return []

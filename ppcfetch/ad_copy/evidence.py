@@ -14,11 +14,7 @@ from datetime import date, timedelta
 from itertools import product
 
 from ppcfetch.ad_copy.changes import classify_change
-from ppcfetch.ad_copy.equality import (
-    are_comparable,
-    are_equal_ads,
-    is_same_wording,
-)
+from ppcfetch.ad_copy.equality import are_comparable, are_equal_ads, is_same_wording
 from ppcfetch.ad_copy.event_log import CopyEvent
 from ppcfetch.ad_copy.evidence_levels import AmountSightings
 from ppcfetch.ad_copy.history import (
@@ -85,10 +81,7 @@ def _similarity_keys(history: PhraseHistory, sighting: Sighting) -> list[_Simila
 def group_by_amount(
     history: PhraseHistory, new: Sequence[Sighting], candidates: Iterable[Sighting], since: date
 ) -> dict[int, list[Sighting]]:
-    """For "Tents $60", return the recent ads with "Tents $60", "Tents $80" and so on, by topic.
-
-    The ads are taken from `candidates` and from the history.
-    """
+    """For "Tents $60", return the recent ads with "Tents $60", "Tents $80" and so on, by topic."""
     offer = new[0].phrase
     by_topic = defaultdict(list)
     for sighting in dict.fromkeys([*candidates, *history.related_offers(new)]):
@@ -151,7 +144,6 @@ def new_and_old_ads(
 
 
 def _sightings_of(history: PhraseHistory, offer: Phrase) -> list[Sighting]:
-    """Return an advertiser's latest sightings of this amount in these words."""
     sightings = history.latest_sightings(exact_offer_hash(offer), offer.advertiser_id)
     return [sighting for sighting in sightings if is_same_wording(offer, sighting.phrase)]
 

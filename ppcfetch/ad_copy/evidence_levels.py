@@ -99,7 +99,6 @@ def _find_comparable_pair(history: PhraseHistory, pairs: list[_NewAndOld]) -> _N
 
 
 def _standalone_claim(new: Sighting) -> AmountClaim:
-    """Return the claim about an amount that no older ad can be compared with."""
     size = size_of_launch(terms_of(new.phrase))
     if new.phrase.says_was:
         return AmountClaim(CopyChangeKind.PRICE_CUT, new, size=size)

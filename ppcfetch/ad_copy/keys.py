@@ -183,5 +183,4 @@ def _strip_vocabulary(words: str, language: str, *list_names: str) -> str:
 
 
 def _strip_volatile_numbers(text: str, language: str) -> str:
-    """Return a text without deadlines, years, ratings and counts."""
     return _strip_vocabulary(lower_unaccented(text), language, "countdowns", "running_numbers")

@@ -141,7 +141,6 @@ def _amounts_in(text: str) -> set[tuple[object, ...]]:
 
 
 def _roles_of_new_amounts(offer: Phrase, recently_offered: set[int]) -> set[AmountRole]:
-    """Return the roles, such as price or discount, of the amounts that were not shown before."""
     roles = set()
     for term, benefit_hash in zip(terms_of(offer).amounts, benefit_hashes(offer), strict=False):
         if benefit_hash not in recently_offered:

@@ -95,7 +95,6 @@ def are_job_ads(history: PhraseHistory, sightings: Sequence[Sighting]) -> bool:
 
 
 def _is_ruled_out(history: PhraseHistory, sightings: Sequence[Sighting]) -> bool:
-    """Return whether a phrase is no message, however many ads show it."""
     phrase = best_phrase(sightings)
     if ends_in_ellipsis(phrase.text) or not phrase.words:
         return True

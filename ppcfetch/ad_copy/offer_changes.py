@@ -48,7 +48,7 @@ _MIN_PRICES_OF_RANGE = 3
 _MAX_PARALLEL_PRICES = 5
 """Beside more simultaneous prices than this, a further price is only minor news."""
 
-type _AmountAds = list[Sighting]
+type _Ads = list[Sighting]
 """The sightings of one amount in one wording, such as all recent ads with "Tents $80"."""
 
 
@@ -70,25 +70,19 @@ class OfferChangeDetector:
         self._log = log
 
     def detect(
-        self,
-        day: date,
-        sightings: list[Sighting],
-        related_offers: list[Sighting],
-        replaced_versions: set[AdVersion],
+        self, day: date, new_ads: list[Sighting], related: list[Sighting], replaced: set[AdVersion]
     ) -> list[CopyEvent]:
-        """Return the events for one offer, whose `sightings` begin on `day`.
+        """Return the events for one offer, which the `new_ads` began to show on `day`.
 
-        `related_offers` are the older offers that it might replace or repeat. `replaced_versions`
-        has the text that the same ads showed before they were edited.
+        `related` has the older offers that it might replace or repeat. `replaced` has the text
+        that the same ads showed before they were edited.
         """
-        if events := self._find_changes(day, sightings, related_offers, replaced_versions):
+        if events := self._find_changes(day, new_ads, related, replaced):
             return events
-        if spread := find_grown_offer(self._history, self._log, day, sightings):
+        if spread := find_grown_offer(self._history, self._log, day, new_ads):
             return [spread]
-        not_ended = [
-            sighting for sighting in related_offers if not self._log.has_ended(sighting, day)
-        ]
-        launch = find_launch(self._history, day, sightings, not_ended)
+        not_ended = [sighting for sighting in related if not self._log.has_ended(sighting, day)]
+        launch = find_launch(self._history, day, new_ads, not_ended)
         if launch is None or self._is_launch_reported(launch, day):
             return []
         return [launch]
@@ -128,24 +122,17 @@ class OfferChangeDetector:
         )
 
     def _find_changes(
-        self,
-        day: date,
-        sightings: list[Sighting],
-        related_offers: list[Sighting],
-        replaced_versions: set[AdVersion],
+        self, day: date, new_ads: list[Sighting], related: list[Sighting], replaced: set[AdVersion]
     ) -> list[CopyEvent]:
-        """Return a change of amount for each wording of the offer that has changed."""
         events = []
         reported_versions: set[AdVersion] = set()
         # Ads that begin together in nearly the same words must not make each other look old.
-        pending_versions = {sighting.version for sighting in sightings}
-        for new, similar_older in split_by_wording(
-            self._history, sightings, related_offers, replaced_versions
-        ):
+        pending_versions = {sighting.version for sighting in new_ads}
+        for new, older in split_by_wording(self._history, new_ads, related, replaced):
             versions = {sighting.version for sighting in new}
             if versions <= reported_versions:
                 continue
-            event = self._find_change(day, new[:MAX_SIGHTINGS], similar_older, pending_versions)
+            event = self._find_change(day, new[:MAX_SIGHTINGS], older, pending_versions)
             if event:
                 events.append(event)
                 reported_versions |= versions
@@ -153,11 +140,7 @@ class OfferChangeDetector:
         return events
 
     def _find_change(
-        self,
-        day: date,
-        new: _AmountAds,
-        similar_older: list[Sighting],
-        pending_versions: set[AdVersion],
+        self, day: date, new: _Ads, older: list[Sighting], pending_versions: set[AdVersion]
     ) -> CopyEvent | None:
         """Return the change that an offer makes in one wording, if there is an older amount.
 
@@ -165,7 +148,7 @@ class OfferChangeDetector:
         `other_amounts` has a list of ads for "Tents $80", a list for "Tents $90", and so on.
         """
         offer = new[0].phrase
-        by_topic = group_by_amount(self._history, new, similar_older, since=day - ACTIVE_PERIOD)
+        by_topic = group_by_amount(self._history, new, older, since=day - ACTIVE_PERIOD)
         prior_ads = []
         for sighting in by_topic.pop(offer.topic, []):
             if sighting not in new and sighting.version not in pending_versions:
@@ -190,11 +173,7 @@ class OfferChangeDetector:
         return self._compare_amounts(day, new, other_amounts, prior_ads)
 
     def _compare_amounts(
-        self,
-        day: date,
-        new: _AmountAds,
-        other_amounts: list[_AmountAds],
-        prior_ads: _AmountAds,
+        self, day: date, new: _Ads, other_amounts: list[_Ads], prior_ads: _Ads
     ) -> CopyEvent | None:
         """Return the change from one of the other amounts, allowing for OCR errors on each side."""
         history = self._history
@@ -226,11 +205,7 @@ class OfferChangeDetector:
         return None
 
     def _change_to_known_amount(
-        self,
-        day: date,
-        new: _AmountAds,
-        prior_ads: _AmountAds,
-        other_amounts: list[_AmountAds],
+        self, day: date, new: _Ads, prior_ads: _Ads, other_amounts: list[_Ads]
     ) -> CopyEvent | None:
         """Return the change of a whole ad to an amount which only other ads showed before.
 
@@ -258,16 +233,13 @@ class OfferChangeDetector:
             return None
         return event
 
-    def _best_change(
-        self, day: date, new: _AmountAds, older_amounts: list[_AmountAds]
-    ) -> CopyEvent | None:
-        """Return the change from the older amount that the new amount most likely follows."""
+    def _best_change(self, day: date, new: _Ads, older_amounts: list[_Ads]) -> CopyEvent | None:
         if not older_amounts:
             return None
         history = self._history
         new_ads = {sighting.version.ad for sighting in new}
 
-        def likelihood(old: _AmountAds) -> _Likelihood:
+        def likelihood(old: _Ads) -> _Likelihood:
             last_day = min(last_seen(old), day - _DAY)
             is_recent = last_day >= day - RECENT_PERIOD
             return _Likelihood(
@@ -288,9 +260,7 @@ class OfferChangeDetector:
             claim = claim._replace(kind=CopyChangeKind.VARIANT)
         return build_amount_event(history, self._log, evidence, claim)
 
-    def _is_news(
-        self, event: CopyEvent, prior_ads: _AmountAds, older_amounts: list[_AmountAds]
-    ) -> bool:
+    def _is_news(self, event: CopyEvent, prior_ads: _Ads, older_amounts: list[_Ads]) -> bool:
         """Return whether a change is more than two alternating amounts, or a repetition."""
         new, old = new_and_old_ads(self._history, event)
         if not old:
@@ -311,7 +281,7 @@ class OfferChangeDetector:
         return True
 
     def _correct_misreading(
-        self, day: date, new: _AmountAds, misread: _AmountAds, event: CopyEvent | None
+        self, day: date, new: _Ads, misread: _Ads, event: CopyEvent | None
     ) -> CopyEvent | None:
         """Handle a `new`, correct $80 after another picture of that price was `misread` as $30.
 
@@ -340,15 +310,12 @@ class OfferChangeDetector:
         # $30 came first, so the price may really have changed.
         return self._perhaps_changed(day, new, misread)
 
-    def _perhaps_changed(self, day: date, new: _AmountAds, old: _AmountAds) -> CopyEvent:
+    def _perhaps_changed(self, day: date, new: _Ads, old: _Ads) -> CopyEvent:
         claim = AmountClaim(CopyChangeKind.PERHAPS_CHANGED, new[0], old[-1])
         return build_amount_event(self._history, self._log, AmountSightings(day, new, old), claim)
 
 
-def _is_misreading_of_any(
-    history: PhraseHistory, amount: _AmountAds, others: list[_AmountAds]
-) -> bool:
-    """Return whether an amount may be an OCR error for a more credible amount among `others`."""
+def _is_misreading_of_any(history: PhraseHistory, amount: _Ads, others: list[_Ads]) -> bool:
     for other in others:
         if not is_misread(history, amount, other):
             continue
@@ -357,7 +324,7 @@ def _is_misreading_of_any(
     return False
 
 
-def _count_still_shown(amounts: list[_AmountAds], day: date) -> int:
+def _count_still_shown(amounts: list[_Ads], day: date) -> int:
     return sum(last_seen(sightings) >= day for sightings in amounts)
 
 

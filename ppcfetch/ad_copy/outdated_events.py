@@ -56,7 +56,6 @@ def match_outdated(
     """Map outdated events' IDs to the detected events that match. This modifies those events.
 
     Each detected event keeps what its match has observed; see `keep_observations`.
-
     Two events match if they are about the same text in the same ad, and at most a week apart.
     """
     by_ad_text = _index_by_ad_text(outdated)
@@ -87,7 +86,6 @@ def _index_by_ad_text(events: Iterable[OutdatedEvent]) -> dict[_AdText, list[Out
 
 
 def _importance(event: CopyEvent) -> tuple[bool, bool]:
-    """Rank major events above minor ones, and then a changed offer above a new one."""
     is_major, replaces_phrase = not event.change.is_minor, bool(event.change.old_topic)
     return is_major, replaces_phrase
 

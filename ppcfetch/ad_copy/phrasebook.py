@@ -116,12 +116,6 @@ class Phrasebook:
             )
         return offers_by_ad
 
-    def name(self, pairs: Sequence[tuple[Phrase, Phrase]]) -> list[Phrase]:
-        """Return a quotation for each (offer, context) pair, adding those that are new."""
-        # Treat each pair as an ad in which the context comes first and the offer last.
-        ads = [(context, offer) for offer, context in pairs]
-        return [quotations[-1] for quotations in self.quote(ads)]
-
     def _find_or_add_quotation(self, quotation: Phrase) -> Phrase:
         if quotation.id != NO_ID:
             return quotation
@@ -193,7 +187,6 @@ class Phrasebook:
             insort(self._by_key[key], phrase, key=lambda entry: entry.id)
 
     def _load(self, keys: Iterable[str]) -> None:
-        """Fetch the stored phrases with these search keys, unless that has been done before."""
         if not self._search:
             return
         missing_keys = set(keys) - self._loaded_keys
@@ -238,7 +231,6 @@ class Phrasebook:
         return self._find_one_letter_off(new) or self._find_incomplete_copy(new)
 
     def _find_one_letter_off(self, new: Phrase) -> Phrase | None:
-        """Find a phrase that differs in one letter, if either text came from OCR."""
         candidates = []
         for search_key in end_keys(new):
             candidates += self._lookup(search_key)
@@ -255,7 +247,6 @@ class Phrasebook:
         return None
 
     def _find_incomplete_copy(self, new: Phrase) -> Phrase | None:
-        """Find a truncated or redacted copy of a phrase, with the same terms."""
         letters = ocr_key(new.text)
         truncated_phrases = self._lookup(cut_key(new.text))
         redacted_phrases = self._lookup(HIDDEN_MARKER)
@@ -268,7 +259,6 @@ class Phrasebook:
         return None
 
     def _find_untruncated(self, new: Phrase) -> Phrase | None:
-        """Find the full text of a truncated phrase, preferably one with the same terms."""
         search_key = _key_of_full_text(new)
         if search_key is None:
             return None
@@ -285,7 +275,6 @@ class Phrasebook:
         return longer[0] if longer else None
 
     def _split_merged(self, piece: Piece) -> list[Piece]:
-        """Split two phrases that OCR merged by misreading their separator, or return []."""
         for left, separator, right in _split_points(
             piece.text, piece.place, is_exact=piece.is_exact
         ):
@@ -299,7 +288,6 @@ class Phrasebook:
 def _is_boundary(
     place: Place, separator: str, right: str, *, known_sides: tuple[Phrase | None, Phrase | None]
 ) -> bool:
-    """Return whether a separator divides two phrases, given the known phrases on its two sides."""
     known_left, known_right = known_sides
     known_phrases = [phrase for phrase in known_sides if phrase]
     if not known_phrases:
@@ -333,7 +321,6 @@ def _parse_piece(advertiser_id: str, piece: Piece) -> Phrase:
 
 
 def _quotation_keys(quotation: Phrase) -> list[str]:
-    """Return the search keys of a quotation and its contexts, as far as they have no ID yet."""
     keys = []
     phrase: Phrase | None = quotation
     while phrase and phrase.id == NO_ID:
@@ -343,7 +330,6 @@ def _quotation_keys(quotation: Phrase) -> list[str]:
 
 
 def _keys_to_preload(new: Phrase) -> list[str]:
-    """Return the search keys that reading a new phrase will need, to load all of them at once."""
     keys = [normalised_key(new.text), outline_key(new), *end_keys(new), cut_key(new.text)]
     if full_text_key := _key_of_full_text(new):
         keys.append(full_text_key)

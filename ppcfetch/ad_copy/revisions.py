@@ -94,7 +94,6 @@ class EventReviser:
             )
 
     def _recount_and_reclassify(self, event: CopyEvent) -> None:
-        """Recount an event's ads, and update its kind, its family and `is_doubted`."""
         history = self._history
         change = event.change
         phrase = history.phrases[change.phrase_id]
@@ -118,9 +117,8 @@ class EventReviser:
             is_old_certain = is_reliably_read(history.latest_sightings(change.old_topic))
             event.is_doubted = not (is_new_certain and is_old_certain)
         elif change.kind in _NEW_PHRASE_KINDS and not phrase.terms:
-            self._reclassify_phrase(
-                event, sightings, has_gained_ads=0 < previous_ad_count < event.ads
-            )
+            has_gained_ads = 0 < previous_ad_count < event.ads
+            self._reclassify_phrase(event, sightings, has_gained_ads=has_gained_ads)
 
     def _reclassify_phrase(
         self, event: CopyEvent, sightings: list[Sighting], *, has_gained_ads: bool
@@ -144,11 +142,7 @@ class EventReviser:
 
     @cached_property
     def _family_by_topic(self) -> Mapping[int, int]:
-        """The ID of each topic's family.
-
-        A family is named after the topic of its first phrase, unless that phrase's event already
-        belongs to a family.
-        """
+        """Each topic's family ID. That is the first phrase's topic, unless it has a family."""
         family_by_topic = {}
         for topic, first_topic in find_families(self._history).items():
             first_event = self._log.began.get(first_topic)

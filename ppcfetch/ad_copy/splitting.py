@@ -46,7 +46,7 @@ _OCR_NUMBER_PATTERN = re.compile(
 _WAS_NOW_PATTERN = re.compile(
     r"\b((was|now) (?:only |just )?[$£€][\d.,]{0,12}\d)"  # "Was $80", captured
     r"(?:[.!]| [-–|]) "  # The separator
-    r"(?=(?!\2)(?:was|now) (?:only |just )?[$£€])",  # Followed by the other word: "Now $"
+    r"(?=(?!\2)(?:was|now) (?:only |just )?[$£€])",  # Not the same word (\2): "Now $"
     re.IGNORECASE,
 )
 """Matches the separator in "Was $80 | Now $60", whose two parts are one offer."""
@@ -106,7 +106,7 @@ def _sentence_end() -> re.Pattern[str]:
     The full stop of an abbreviation or an initial, as in "J. Smith", does not end a sentence.
     """
     word_start = r"(?<![^\W\d])"  # No letter comes before.
-    not_after_abbreviation = ""
+    not_after_abbreviation = ""  # Lookbehinds have a fixed width, so each word needs its own.
     for vocabulary in vocabularies().values():
         for abbreviation in split_entries(vocabulary.get("abbreviations", "")):
             not_after_abbreviation += f"(?<!{word_start}{abbreviation})"

@@ -54,7 +54,6 @@ def write_copy_changes(connection: Connection, queued: QueuedDays, limit: int = 
 
 
 def _write_events(batch: Batch, news_from: date | None) -> Progress:
-    """Take the steps in order, and stop at the first that fills the batch or has to wait."""
     # If the detection rules have changed, the stored text must be processed again first.
     rules = read_or_begin_upgrade(batch.connection, batch.domain)
     if rules.is_upgrading and continue_upgrade(batch, rules) is Progress.UNFINISHED:

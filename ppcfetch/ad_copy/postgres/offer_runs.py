@@ -4,8 +4,6 @@ Suppose that three ads say "Tents From $80" from 1 May, two more from 5 May, and
 $60 on 11 May. The $80 offer gets one row: it ran from 1 to 10 May, first in three ads and then in
 five, and was replaced.
 
-Terms:
-
 - A *topic* is the ID that equivalent phrases share. Here it identifies the offer.
 - A *run* is a period in which any ad showed the offer; see `ad_copy.runs`.
 - An *arrival* is an event that begins the offer: its launch, or a change from another amount.
@@ -55,11 +53,6 @@ class OfferEvent(NamedTuple):
     ads: int = 0
     read_ads: int | None = None
     """How many of the domain's active ads had their text read; None if all did."""
-
-    @property
-    def is_ending(self) -> bool:
-        """Whether the event says that the offer is no longer shown."""
-        return self.away_since is not None
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,8 +141,7 @@ def _build_row(
         if change_days:
             # A replacement ends the run early, but never before the day after its last showing.
             is_replaced = True
-            first_day_without = run.last_day + _DAY
-            replaced_on = max(min(change_days), first_day_without)
+            replaced_on = max(min(change_days), run.last_day + _DAY)
             ends_on = min(ends_on, replaced_on)
 
     started = Counter({cohort.run.first_day: cohort.ads for cohort in cohorts})
@@ -173,7 +165,8 @@ def _build_row(
 
 
 def _is_arrival(event: OfferEvent, topic: int) -> bool:
-    if event.change.topic != topic or event.is_ending:
+    is_ending = event.away_since is not None
+    if event.change.topic != topic or is_ending:
         return False
     # An offer that spreads to more ads or products has begun before.
     if event.change.kind is CopyChangeKind.OFFER_SPREAD:

@@ -5,8 +5,6 @@ row for each ad. `offer_runs` has one row, from 1 to 20 May, which lists and rep
 put an ad into `offer_queue` when its text or events change, and `store_offers` rewrites its rows.
 Neither table has ad text, advertiser verdicts or takedowns: `reports.offers` adds those on reading.
 
-Terms:
-
 - A *topic* is the ID that equivalent phrases share. An *offer* is one advertiser's topic.
 - A *run* is a period in which any of the advertiser's ads showed the offer.
 - A *version* is an ad's text over a range of days.
@@ -75,7 +73,6 @@ def store_offers(connection: Connection, domain: str, today: date, limit: int) -
 def _delete_ads(
     connection: Connection, domain: str, advertisers: list[str], creatives: list[str]
 ) -> Sequence[Row[Any]]:
-    """Delete the ads' rows of `offer_ads`, and return the offer of each row."""
     statement = t"""
         DELETE FROM offer_ads WHERE ctid = ANY(ARRAY(
             SELECT stored.ctid
@@ -199,7 +196,6 @@ def mark_all_read(connection: Connection, domain: str, today: date) -> None:
 def _store_runs(
     connection: Connection, domain: str, today: date, offers: Collection[_Offer]
 ) -> None:
-    """Compute the offers' runs from `offer_ads` and `events`, and replace the stored runs."""
     advertisers = [advertiser for advertiser, _topic in offers]
     topics = [topic for _advertiser, topic in offers]
     extend_idle_timeout(connection, len(offers))
@@ -317,7 +313,6 @@ def _update_steady_from(connection: Connection, domain: str, topics: list[int]) 
 
     Reports about later days can then skip the offer's history. Any other run gets 'infinity'.
     """
-    # The runs are found once, by topic. The UPDATE then needs only their addresses (`ctid`).
     statement = t"""
         WITH changed_runs AS MATERIALIZED (
             SELECT run.* FROM unnest(CAST({topics} AS integer[])) AS offer_topic

@@ -98,7 +98,6 @@ def _has_read_most_of_limit_sql() -> Template:
 
 
 def _has_unread_older_ad_sql() -> Template:
-    """Return SQL for whether any ad within the `cutoffs` is still unread."""
     is_ad_read = t"""EXISTS (
         SELECT FROM ad_content
         WHERE domain = ads.domain AND advertiser_id = ads.advertiser_id

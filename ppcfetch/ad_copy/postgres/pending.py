@@ -113,9 +113,8 @@ def read_readiness(
         return nothing_ready
 
     can_detect_endings = coverage.is_enough and len(ready_groups) == len(check_groups)
-    return Readiness(
-        _order_groups(ready_groups, check_groups), can_detect_endings, coverage.read_ads
-    )
+    ordered_groups = _order_groups(ready_groups, check_groups)
+    return Readiness(ordered_groups, can_detect_endings, coverage.read_ads)
 
 
 def _select_pending_groups(
@@ -232,9 +231,7 @@ def _are_older_ads_read(connection: Connection, group: _CheckGroup, active_ads: 
     older = active_ads
     if new_ads_from := group.new_ads_from:
         older = replace(
-            active_ads,
-            found_by_check_id=group.previous_check_id,
-            began_before=new_ads_from,
+            active_ads, found_by_check_id=group.previous_check_id, began_before=new_ads_from
         )
     return read_coverage(connection, older).is_enough
 
@@ -282,8 +279,7 @@ def _order_groups(
     boundary = _find_news_boundary(all_groups)
     past = PendingGroup("past", past_groups[0].check_id, boundary=boundary)
     groups = [past, *other_groups]
-    is_any_group_waiting = len(ready_groups) < len(all_groups)
-    if boundary and not is_any_group_waiting:
+    if boundary and len(ready_groups) == len(all_groups):  # No news still waits.
         groups.append(past._replace(is_after_boundary=True))
     return groups
 

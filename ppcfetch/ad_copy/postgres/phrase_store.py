@@ -4,8 +4,6 @@ An ad's headline arrives as "Tents From $80 | Oakly". `record_words` stores each
 unless it is known, and notes that the ad shows them. If the ad later says $60, that is an edit. If
 better OCR reads the same picture differently, the stored text is only corrected.
 
-Terms:
-
 - A *phrase* is a headline part, sentence or title. Its *search keys* find similar phrases, and its
   *topic* is the ID that equivalent phrases share.
 - A *version* lists the phrases that one ad showed for a range of days. Until it is evaluated for
@@ -119,7 +117,6 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
 def _store_new_phrases(
     connection: Connection, domain: str, ad_texts: Sequence[tuple[Row[Any], list[_AdText]]]
 ) -> _PhrasesByPiece:
-    """Look up the phrases of all the ads together, and store those that are new."""
     all_pieces = []
     for row, texts in ad_texts:
         for text in texts:

@@ -74,7 +74,6 @@ _STATE_COLUMNS = t"domain, rules, is_upgrading, first_phrase_id, next_version_id
 
 @cache
 def _rules_checksum() -> int:
-    """Return a checksum of `REVISION` and the vocabulary of all languages."""
     return crc32(f"{REVISION} {vocab_checksum()}".encode())
 
 
@@ -162,11 +161,10 @@ def reparse_versions(connection: Connection, state: RulesState, limit: int) -> b
 def _parse_again(
     connection: Connection, state: RulesState, versions: Sequence[Row[Any]]
 ) -> dict[int, list[Phrase]]:
-    """Parse the versions' text with the present rules; store and return the phrases by version."""
     old_ids = set(chain.from_iterable(version.phrase_ids for version in versions))
     old_phrases = read_phrases(connection, state.domain, old_ids)
 
-    # A `Piece` is a phrase's text before parsing.
+    # Turn the old phrases back into unparsed pieces of text.
     pieces_by_version = {}
     for version in versions:
         phrases = [old_phrases[phrase_id] for phrase_id in version.phrase_ids]
@@ -295,7 +293,6 @@ def _ads_of(stored: CopyEvent) -> set[tuple[str, str]]:
 def _read_outdated(
     connection: Connection, state: RulesState, first: date, last: date, *, limit: int | None
 ) -> list[OutdatedEvent]:
-    """Return the events from earlier rules within a range of days, with their phrases' texts."""
     query = t"""
         SELECT {EVENT_COLUMNS},
             (

@@ -5,8 +5,6 @@ stored with the ad's text. The text is then due for a *review*, which asks wheth
 ended or was replaced. It is reviewed again when enough days have passed to be sure, and if the ad
 resumes. Only the phrases of such texts are examined after a check.
 
-Terms:
-
 - A *version* is an ad's text over a range of days. It is *pending* until it has been *evaluated*,
   that is searched for new offers and changed prices.
 - A *topic* is the ID that equivalent phrases share.
@@ -93,7 +91,7 @@ def update_after_check(
             OFFSET 0
         ) version
     """
-    if active_count > _LARGE_DOMAIN_ADS:  # Scanning all versions is then quicker.
+    if active_count > _LARGE_DOMAIN_ADS:
         versions = t"SELECT * FROM ad_versions WHERE domain = {domain}"
     _update_dates(connection, domain, today, versions, previous_check_day=previous_check_day)
 

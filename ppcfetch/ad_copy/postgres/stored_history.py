@@ -138,10 +138,13 @@ class StoredHistory:
         # 3. The ads behind those events, and the ads with the similar phrases.
         event_phrases = self._load_event_phrases(self._events_about(own_wordings, events))
         self._load_by_keys({phrase.topic for phrase in (*event_phrases, *similar_phrases)})
-        self._load_ads_in_same_words([*event_phrases, *same_wording_offers])
+        offers = [phrase for phrase in (*event_phrases, *same_wording_offers) if phrase.terms]
+        exact_keys = {exact_offer_hash(offer) for offer in offers}
+        wording_keys = {wording_hash(offer) for offer in offers}
+        self._load_by_keys(exact_keys | wording_keys)
 
         # 4. The events of all other topics whose ads are now loaded.
-        added_topics = self._loaded_topics() - own_topics
+        added_topics = {key for key in self._loaded_keys - own_topics if key > 0}  # No hashes.
         events += self._read_events(added_topics)
         self._load_event_phrases(events)
 
@@ -171,13 +174,6 @@ class StoredHistory:
         # For "Was $80, Now $60", the ads that have shown $80.
         self._load_by_keys({former_price_hash(offer) for offer in offers})
         self._load_by_keys(self._topics_beside_lone_amounts(versions))
-
-    def _load_ads_in_same_words(self, phrases: Iterable[Phrase]) -> None:
-        """For each offer among `phrases`, load the ads with its amount and with other amounts."""
-        offers = [phrase for phrase in phrases if phrase.terms]
-        exact_keys = {exact_offer_hash(offer) for offer in offers}
-        wording_keys = {wording_hash(offer) for offer in offers}
-        self._load_by_keys(exact_keys | wording_keys)
 
     def _topics_beside_lone_amounts(self, versions: Iterable[AdVersion]) -> set[int]:
         """Return the topics shown beside a lone "From $80" until just before the versions began.
@@ -210,7 +206,6 @@ class StoredHistory:
         return topics
 
     def _load_similar_phrases(self, phrases: Iterable[Phrase]) -> list[Phrase]:
-        """Load the phrases that share a search key with any of `phrases` that is no offer."""
         search_keys = set[str]()
         for phrase in phrases:
             if not phrase.terms:
@@ -218,9 +213,6 @@ class StoredHistory:
         similar_ids = search_phrases(self._connection, self._domain, search_keys, MAX_SIGHTINGS)
         self._load_phrases(similar_ids)
         return [self.phrases[phrase_id] for phrase_id in similar_ids]
-
-    def _loaded_topics(self) -> set[int]:
-        return {key for key in self._loaded_keys if key > 0}  # The other keys are hashes.
 
     def _loaded_offers_in(self, wordings: Collection[int]) -> list[Phrase]:
         offers = (phrase for phrase in self.phrases.values() if phrase.terms)
@@ -246,7 +238,6 @@ class StoredHistory:
         self.phrases |= read_phrases(self._connection, self._domain, set(ids) - self.phrases.keys())
 
     def _load_event_phrases(self, events: Iterable[CopyEvent]) -> list[Phrase]:
-        """Load and return the events' new and old phrases."""
         ids = set()
         for event in events:
             for phrase_id in (event.change.phrase_id, event.change.old_phrase_id):
@@ -256,7 +247,6 @@ class StoredHistory:
         return [self.phrases[phrase_id] for phrase_id in ids]
 
     def _count_ads(self, advertiser_id: str, day: date) -> int:
-        """Count an advertiser's ads that ran on a day."""
         count_ads_on_day = t"""
             SELECT CAST(
                 -- The ads last shown on the day or later, less those that only began later.
@@ -269,7 +259,6 @@ class StoredHistory:
         return int(run_sql(self._connection, count_ads_on_day).scalar_one())
 
     def _load_by_keys(self, keys: set[int], limit: int = MAX_SIGHTINGS) -> None:
-        """Load the latest versions for each index key that is not loaded yet."""
         missing_keys = keys - self._loaded_keys
         if not missing_keys:
             return
@@ -325,7 +314,6 @@ def _version_from_row(row: Row[Any]) -> AdVersion:
 
 
 def _select_versions(connection: Connection, domain: str, ids: list[int]) -> Sequence[Row[Any]]:
-    """Return a row for each version, with its ad's dates."""
     if not ids:
         return ()
     # `OFFSET 0` forces one index lookup per row.

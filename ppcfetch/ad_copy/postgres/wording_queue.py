@@ -155,20 +155,16 @@ def take_next_batch(
 
     domain = rows[0].domain
     if len(rows) == BATCH:
-        _let_other_domains_overtake(connection, domain)
+        # Give a large domain's rows a past `retry_at`. They stay due, but new rows now come first.
+        let_others_overtake = t"""
+            UPDATE wording_queue SET retry_at = queued_at WHERE id = ANY(ARRAY(
+                SELECT id FROM wording_queue
+                WHERE domain = {domain} AND retry_at IS NULL AND NOT is_inherited
+                FOR UPDATE SKIP LOCKED
+            ))
+        """
+        run_sql(connection, let_others_overtake)
     return domain, [row.id for row in rows]
-
-
-def _let_other_domains_overtake(connection: Connection, domain: str) -> None:
-    """Give a large domain's rows a past `retry_at`. They stay due, but new rows now come first."""
-    statement = t"""
-        UPDATE wording_queue SET retry_at = queued_at WHERE id = ANY(ARRAY(
-            SELECT id FROM wording_queue
-            WHERE domain = {domain} AND retry_at IS NULL AND NOT is_inherited
-            FOR UPDATE SKIP LOCKED
-        ))
-    """
-    run_sql(connection, statement)
 
 
 def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) -> int:
@@ -313,7 +309,11 @@ def _queue_detection(connection: Connection, domain: str, today: date) -> None:
 def _classify_ad(ad: _QueuedAd, domain: _LockedDomain) -> NewWords:
     """Decide whether a queued ad's text is news, both as its first text and as an edit."""
     check_id = ad.check_id or domain.first_check_id
-    pending = _state_of_first_text(ad, domain)
+    pending: PendingState = "past"  # The text is stored as history, and nobody is notified.
+    if _is_new_ad(ad, domain.now):
+        pending = "inherited" if ad.is_inherited else "news"
+    elif _is_of_first_week(ad, domain):
+        pending = "first"  # Only major offers are news.
 
     # Other text in an ad that stopped over a week ago is a correction, and no edit.
     has_stopped = ad.last_shown is not None and ad.last_shown < ad.seen_at - RECENT_PERIOD
@@ -328,14 +328,6 @@ def _classify_ad(ad: _QueuedAd, domain: _LockedDomain) -> NewWords:
         if_edit=if_edit,
         seen_on=archive_day(ad.seen_at),
     )
-
-
-def _state_of_first_text(ad: _QueuedAd, domain: _LockedDomain) -> PendingState:
-    if _is_new_ad(ad, domain.now):
-        return "inherited" if ad.is_inherited else "news"
-    if _is_of_first_week(ad, domain):
-        return "first"  # Only major offers are news.
-    return "past"  # The text is stored as history, and nobody is notified.
 
 
 def _is_of_first_week(ad: _QueuedAd, domain: _LockedDomain) -> bool:

@@ -43,8 +43,8 @@ UNSPACED = f"(?=\\w)[{_UNSPACED_RANGES}]"
 WORD_CHARS = "\\w\u0900-\u0963\u0966-\u0dff\u0f71-\u0fbc"
 """Word characters for a character class, plus the Indic and Tibetan vowels that `re` omits."""
 LETTER = f"(?:(?![{_UNSPACED_RANGES}])[{WORD_CHARS}])"
-"""Matches a word character of any other script. Normalisation inserts a space where the two kinds
-of script meet, so search patterns can avoid both classes, which take milliseconds to compile."""
+"""Matches a word character of any other script. Like `UNSPACED`, it is slow to compile. So that
+search patterns need neither, normalisation inserts a space where the two kinds of script meet."""
 LETTER_RUN_PATTERN = re.compile(f"{LETTER}+|(?:{UNSPACED}{VOWEL_MARK}*)+")
 """Matches a word, or a run of letters in a script without spaces."""
 SYLLABLE = re.compile(f"{UNSPACED}{VOWEL_MARK}*")
@@ -86,7 +86,7 @@ _ACCENT_PATTERN = re.compile(
     "\u064b-\u065f\u0670"  # Arabic vowel signs
     "]"
 )
-_UNSPACED_PATTERN = re.compile(f"[{_UNSPACED_RANGES}]")
+_ANY_UNSPACED_CHAR = re.compile(f"[{_UNSPACED_RANGES}]")
 _SCRIPT_EDGE_PATTERN = re.compile(
     f"(?<={LETTER})(?={UNSPACED})|(?<=[{_UNSPACED_RANGES}])(?={LETTER})"
 )
@@ -180,14 +180,15 @@ def _letter_for_umlaut(mark: re.Match[str]) -> str:
 
 
 def _separate_scripts(form: str) -> str:
-    if not _UNSPACED_PATTERN.search(form):  # A cheap test before the slow pattern.
+    if not _ANY_UNSPACED_CHAR.search(form):  # A cheap test before the slow pattern.
         return form
     return _SCRIPT_EDGE_PATTERN.sub(" ", form)
 
 
 def _unify_joiners(letters: str) -> str:
     """Make hyphens and `ZERO_WIDTH` the only separators inside words, keeping the text's length."""
-    return _RANGE_DASH_PATTERN.sub("/", _APOSTROPHE_PATTERN.sub("-", letters.replace("_", " ")))
+    hyphenated = _APOSTROPHE_PATTERN.sub("-", letters.replace("_", " "))
+    return _RANGE_DASH_PATTERN.sub("/", hyphenated)
 
 
 def _without_placeholders(text: str) -> str:

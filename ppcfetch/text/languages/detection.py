@@ -59,7 +59,6 @@ def _is_borrowed_english(text: str, ad: str) -> bool:
 
 
 def _is_too_foreign_for_english(ad: str) -> bool:
-    """Return whether the penalty for an ad's foreign letters outweighs its English words."""
     return _score_text(ad)[ENGLISH] < 0
 
 
@@ -93,7 +92,6 @@ def _has_foreign_letters(text: str, code: str) -> bool:
 
 @lru_cache(maxsize=1_000)
 def _score_text(text: str) -> Counter[str]:
-    """Return each language's score for a text, summed over its words."""
     scores = Counter[str]()
     for word in _WORD_PATTERN.findall(text):
         scores.update(_score_word(word))

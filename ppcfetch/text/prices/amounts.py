@@ -112,7 +112,10 @@ def find_amounts(text: str) -> Iterator[Amount]:
             return
         amount = _parse_match(match)
         if amount is None:
-            position = _middle_of(match)  # "TOP 10" is no amount, but "10 €" in "TOP 10 €" is.
+            # "TOP 10" is no amount, but "10 €" in "TOP 10 €" is. So skip only the first half of the
+            # match, its unit or its number. A group that took no part in the match ends at -1.
+            first_half_end = max(match.end("leading_unit"), match.end("number_before_unit"))
+            position = max(first_half_end, match.start() + 1)
         elif model_length := _model_number_length(text, amount):
             position = amount.start + model_length
         else:
@@ -120,16 +123,7 @@ def find_amounts(text: str) -> Iterator[Amount]:
             position = match.end()
 
 
-def _middle_of(match: re.Match[str]) -> int:
-    """Return the position after a match's first half, which is either its unit or its number."""
-    for group in ("leading_unit", "number_before_unit"):
-        if match[group]:
-            return match.end(group)
-    return match.start() + 1
-
-
 def _parse_match(match: re.Match[str]) -> Amount | None:
-    """Convert a match of `_amount_pattern` to an amount, or to None if it is implausible."""
     written = match[0]
     start, end = match.span()
     if match["coin_count"]:
@@ -213,7 +207,6 @@ def _number_words(part: str) -> Mapping[str, int]:
 
 
 def _cjk_characters(part: str) -> str:
-    """Return the numerals or multiples that are Chinese, Japanese or Korean characters."""
     words = (word for word in _number_words(part) if len(word) == 1)
     return "".join(word for word in words if unicodedata.east_asian_width(word) == "W")
 
@@ -302,7 +295,6 @@ def _factor_regex() -> str:
 
 
 def _currency_symbols() -> list[str]:
-    """Return all currency codes and symbols, the longest first."""
     symbols = set(SYMBOLS_FILE.read_text(encoding="utf-8").splitlines())
     symbols.update(split_entries(vocabularies()[OTHER_LANGUAGES]["symbols"]))
     symbols |= {symbol.removesuffix(".") for symbol in symbols}

@@ -104,20 +104,22 @@ def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms 
     """
     language = language_of(text, context)
     normalised = _normalise(text, language)
-    free_perk = _find_perk(normalised, language)
+    perk_named_free = _find_perk(normalised, language)
     mentions = _find_mentions(
-        text, normalised, language, has_perk=bool(free_perk), is_named=is_named
+        text, normalised, language, has_perk=bool(perk_named_free), is_named=is_named
     )
     mentions = [replace(mention, ad=context) for mention in mentions]
 
-    # The first kind of offer that fits wins. A zero, as in "0% Finance", is a perk and no amount.
+    # A zero, as in "0% Finance", is a perk and no amount.
     amount_mentions = []
-    zero_perk = ""
+    perk_priced_zero = ""
     for mention in mentions:
         if perk := _perk_of_zero(mention):
-            zero_perk = zero_perk or perk
+            perk_priced_zero = perk_priced_zero or perk
         else:
             amount_mentions.append(mention)
+
+    # The first kind of offer that fits wins.
     if terms := _amount_terms(amount_mentions):
         return terms
     if bundle := _parse_bundle(normalised, language):
@@ -125,7 +127,7 @@ def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms 
     if vocab_pattern(language, "trial").search(normalised):
         return Terms(OfferKind.TRIAL, detail=_trial_days(normalised, language), language=language)
     # A perk is like "No Money Down", "Free Delivery" or "$0 Visit", in that order of preference.
-    perk = _payment_perk(text, language) or free_perk or zero_perk
+    perk = _payment_perk(text, language) or perk_named_free or perk_priced_zero
     if perk:
         return Terms(OfferKind.PERK, detail=perk, language=language)
     if vocab_pattern(language, "sale").search(normalised) and not _is_vague(normalised, language):
@@ -152,7 +154,6 @@ def _normalise(text: str, language: str) -> str:
 def _find_mentions(
     text: str, normalised: str, language: str, *, has_perk: bool, is_named: bool
 ) -> list[AmountInContext]:
-    """Return each amount in `text` with the context that is needed to classify it."""
     amounts = []
     for amount in find_amounts(text):
         means_free = has_perk and amount.value == 0  # $0 delivery
@@ -166,7 +167,7 @@ def _find_mentions(
     if not amounts:
         return []
     nearby_texts = [_nearby_text(normalised, amount, amounts) for amount in amounts]
-    # The vocabulary counts "$0" as a word for "free", but an amount is no promise about itself.
+    # The vocabulary counts "$0" as a word for "free", which must not qualify the $0 itself.
     without_zeros = normalised.replace("0", "_")
     promises_benefit = (
         has_perk
@@ -197,7 +198,6 @@ def _nearby_text(normalised: str, target: Amount, amounts: Sequence[Amount]) -> 
 
 
 def _unitless_prices(text: str, normalised: str, language: str) -> Iterator[Amount]:
-    """Yield the numbers that have no currency, but that the nearby words mark as money."""
     for match in _INTEGER_PATTERN.finditer(text):
         amount = Amount(match[0], Decimal(re.sub("[, ]", "", match[0])), "", *match.span())
         is_percentage = normalised[amount.end :].lstrip().startswith(PERCENT)
@@ -207,7 +207,6 @@ def _unitless_prices(text: str, normalised: str, language: str) -> Iterator[Amou
 
 
 def _amount_terms(mentions: Sequence[AmountInContext]) -> Terms | None:
-    """Build terms from a phrase's amounts, or return None if the amounts offer nothing."""
     terms = []
     former = None
     detail = ""
@@ -281,6 +280,7 @@ def _is_vague(normalised: str, language: str) -> bool:
 
 def _is_former_price(mention: AmountInContext, following: AmountInContext | None) -> bool:
     """Return whether an amount is an earlier price, as in "Was $80"."""
+    # "was" has the words for the shop's own earlier price. "former" also covers list prices.
     match = mention.find("was") or mention.find("former")
     if match is None:
         return False
@@ -311,7 +311,7 @@ def _parse_bundle(normalised: str, language: str) -> str:
         paid, free, *_rest = [*_parse_numbers(match[0], language), 1, 1]
         return f"{paid + free}/{paid}"
     if match := vocab_pattern(language, "part_price").search(normalised):
-        if match[0][0].isnumeric():  # A fraction, such as "1/3".
+        if match.group()[0].isnumeric():  # A fraction, such as "1/3".
             return match[0].replace(" ", "")
         return "half"
     return ""
@@ -332,7 +332,7 @@ def _parse_period(normalised: str, language: str) -> str:
     matches = list(named_matches(language, "periods", normalised))
     if not matches:
         return ""
-    name, _match = max(matches, key=lambda pair: (pair[1].end(), len(pair[1][0])))
+    name, _match = max(matches, key=lambda pair: (pair[1].end(), len(pair[1].group())))
     return name
 
 
