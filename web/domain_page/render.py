@@ -253,9 +253,8 @@ def _polling(
             version=progress_hash(page),
         )
     full_update_url = None
-    if (
-        page.is_looked_up
-    ):  # An empty `content` matches no hash, so the page always counts as outdated.
+    if page.is_looked_up:
+        # An empty `content` matches no hash, so the page always counts as outdated.
         full_update_url = url_for("domains.progress", domain=domain, view=view, content="")
     return Polling(poll_url, interval, full_update_url)
 

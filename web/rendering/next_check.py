@@ -49,7 +49,7 @@ def next_check_of_page(page: DomainPage) -> str:
     if delayed != upcoming and page.freshness.is_stale(page.now, site().stale_window):
         # The page's status bar already gives the time.
         delayed = replace(upcoming, at=upcoming.now, is_all_waiting=True)
-    return replace(delayed, out_of_order=0).sentence
+    return replace(delayed, out_of_order_count=0).sentence
 
 
 def next_check_of_list(domain_list: UserDomainList) -> str:

@@ -137,7 +137,7 @@ def suggest(connection: Connection, typed: str) -> Completions:
     ad_hits = find_ads(
         connection, search, MAX_COMPLETION_MATCHES, max_matches=MAX_COMPLETION_MATCHES
     )
-    # `wordings` groups ads with the same text, and a group's `face` is its representative ad.
+    # `wordings` groups ads with the same text, and one `representative` stands for each group.
     groups = wordings(ad_hits.ads)[:SUGGESTED_ADS]
     return Completions(domains, advertisers, [group.representative for group in groups])
 

@@ -59,7 +59,7 @@ def test_a_reader_adapts_events_before_they_are_folded(connection):
 
 def test_skipped_events_are_left_out_but_not_those_beside_them(connection):
     every = read_ranked_news(connection, EVERYTHING, VIEWER)
-    until = max(one.known_at for one in (*every.stored, *every.began))
+    until = max(one.known_at for one in (*every.selected_events, *every.tracking_starts))
     skipping = replace(EVERYTHING, skipped_until={SHOES: until})
 
     news = read_ranked_news(connection, skipping, VIEWER, extra_events=cuts(every)[1:])
