@@ -28,7 +28,6 @@ REVIEW_PAGE_SIZE = 25
 MAX_QUESTIONS = 30
 """The maximum number of domains in a row. Further domains appear once these are decided."""
 AD_CANDIDATES = 20
-"""The number of candidates from which a row's example ad is chosen."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,11 +43,6 @@ class ReviewQuestion:
     """Whether the company probably just shares the brand's name; see `Suspect.is_namesake`."""
 
     @property
-    def main_finding(self) -> Finding:
-        """The finding about the company itself if there is one, or else about a domain of it."""
-        return self.findings[0]
-
-    @property
     def suggested(self) -> Review | None:
         """The most likely answer, or None if there is no basis for a suggestion."""
         if self.payer:
@@ -56,9 +50,10 @@ class ReviewQuestion:
                 return Review(self.payer.suggested)
             return None
 
-        if self.main_finding.review is not Review.UNKNOWN:
+        main_finding = self.findings[0]
+        if main_finding.review is not Review.UNKNOWN:
             return None  # The user has already answered.
-        account = self.main_finding.account
+        account = main_finding.account
         if account.verdict:
             return Review(account.verdict)
         if account.record.share:  # The company has run some of the domain's own ads.
@@ -89,7 +84,8 @@ class Decision:
         question = self.questions[0]
         if question.payer:
             return question.payer.label
-        return question.main_finding.twin_name or question.main_finding.name
+        main_finding = question.findings[0]
+        return main_finding.twin_name or main_finding.name
 
     @property
     def findings(self) -> Sequence[Finding]:
@@ -107,8 +103,6 @@ class Decision:
 
 @dataclass(frozen=True, slots=True)
 class _WantedAd:
-    """Where to look for a row's example ad."""
-
     domain: str
     advertiser_id: str
     creative_id: str | None = None
@@ -187,7 +181,6 @@ def with_example_ads(connection: Connection, rows: Sequence[Decision]) -> Sequen
 def _read_example_ads(
     connection: Connection, wanted_ads: Sequence[_WantedAd]
 ) -> list[StoredAd | None]:
-    """Return the best example for each wanted ad, or None where no ad is stored."""
     domains = [wanted.domain for wanted in wanted_ads]
     advertiser_ids = [wanted.advertiser_id for wanted in wanted_ads]
     creative_ids = [wanted.creative_id for wanted in wanted_ads]
@@ -268,7 +261,7 @@ def _wanted_ad(row: Decision) -> _WantedAd:
     question = row.questions[0]
     is_look_alike = not row.company.advertiser_id
     if is_look_alike:
-        largest_advertiser = next(iter(question.main_finding.payers), "")
+        largest_advertiser = next(iter(question.findings[0].payers), "")
         return _WantedAd(row.company.name, largest_advertiser)
 
     if question.payer:

@@ -17,9 +17,7 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.domain_status import MAY_BE_FAILING
 
 MAX_FAILED_NAMES = 10
-"""The maximum number of failing domains that the inbox lists by name."""
 MAX_UNCHECKED_NAMES = 20
-"""The maximum number of outdated domains that the inbox lists by name."""
 _MAX_NEXT_DUE = 100
 """The number of stalest domains from which the time of the next check is worked out."""
 

@@ -52,13 +52,11 @@ class ListNews[Row: NewsRow]:
     list_id: int
     name: str
     rows: Sequence[Row]
-    """The rows to show. Their details are loaded once the page has been chosen."""
     omitted_rows: Sequence[NewsRow] = ()
     """The rows that did not fit, and appear only on the list's own news page."""
     biggest_count: int = 0
     """How many leading `rows` are among their domain's biggest. The page collapses the others."""
     minor_count: int = 0
-    """The number of the list's minor changes, across all pages."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +66,6 @@ class InboxNews:
     position: int
     """The position that "Mark as read" stores. No news up to this position was missed."""
     all_rows: Sequence[NewsRow]
-    """The ranked rows of all pages."""
     lists: Sequence[ListNews[DetailedRow]]
     """The lists on this page, ordered by their most important event."""
     pages: int
@@ -76,7 +73,6 @@ class InboxNews:
     tracking_starts: Sequence[Event]
     """The selected "tracking began" events. Less is known about a domain before that day."""
     opening: DetailedRow | None = None
-    """The biggest change, with its details, for the page's opening sentence."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,11 +124,7 @@ def read_inbox_news(
     domain_events = AllEvents(domains, span, sum_new_ads=True)
     brand_events = read_brand_events(connection, user_id, span)
     news = read_ranked_news(
-        connection,
-        domain_events,
-        user_id,
-        extra_events=brand_events,
-        prepare_events=filter_and_add_roles,
+        connection, domain_events, user_id, extra_events=brand_events, prepare=filter_and_add_roles
     )
 
     list_by_domain = sorter.read_lists(news.rows)
@@ -188,8 +180,6 @@ def _selected_domains(
 
 @dataclass(frozen=True, slots=True)
 class _ListSorter:
-    """Finds the list under which the inbox shows each event."""
-
     connection: Connection
     user_id: int
     selected_id: int | None

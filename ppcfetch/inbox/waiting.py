@@ -45,9 +45,7 @@ class PendingDecisions:
 
     count: int
     suspects: int
-    """How many of the companies were found by brand alerts."""
     rows: Sequence[Decision] = ()
-    """The review rows of the most urgent companies."""
 
 
 def read_pending_decisions(

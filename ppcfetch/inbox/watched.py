@@ -63,7 +63,6 @@ class NewsPage:
     events: Sequence[DetailedRow]
     """This page's events: ranked and with details, but not merged."""
     count: int
-    """The number of events on all pages."""
     has_more: bool
 
     @property
@@ -102,8 +101,11 @@ def read_news_page(
     events = rank(with_roles(connection, user_id, [*events, *brand_events]))
 
     baseline = since
-    if starts_at_position and span.known_after is None:  # The selection has no start time.
-        baseline = _time_before(connection, events)
+    if starts_at_position and span.known_after is None:
+        # The selection has no start time, so the baseline is just before its earliest event.
+        baseline = read_now(connection)
+        if events:
+            baseline = min(event.known_at for event in events) - _MICROSECOND
 
     position = read_last_position(connection)
     if span.until is not None:
@@ -119,13 +121,6 @@ def read_news_page(
         count=len(events),
         has_more=len(events) > page_end,
     )
-
-
-def _time_before(connection: Connection, events: Sequence[Event]) -> datetime:
-    """Return the moment just before the earliest event became known; now if there are none."""
-    if not events:
-        return read_now(connection)
-    return min(event.known_at for event in events) - _MICROSECOND
 
 
 def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Sequence[Event]:
@@ -159,8 +154,7 @@ def _read_by_domain(
     statuses = read_domain_statuses(connection, list(map(DomainName, domains)), since)
     first_check_days = read_tracking_began(connection, domains)
 
-    # `folds_changes=False` keeps changed offers as separate rows, not grouped under a launch.
-    merged_rows = merge(events, folds_changes=False)
+    merged_rows = merge(events, folds_changes=False)  # Offers are not nested beneath a launch.
     rows_by_domain = group_events(merged_rows, lambda row: row.domain)
     rows_to_show: list[NewsRow] = []
     for rows in rows_by_domain.values():

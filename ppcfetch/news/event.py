@@ -70,7 +70,6 @@ class Event:
     position: int | None = None
     """The serial number among all news; None for backfilled events."""
     check_id: int = 0
-    """The ID of the check with which the event was stored."""
     advertiser_id: str | None = None
     ads: int = 0
     creative_ids: Sequence[str] = ()
@@ -290,7 +289,6 @@ class DetailedRow(NewsRow):
     # Example ads.
     example_ads: Sequence[StoredAd] = ()
     old_ad: StoredAd | None = None
-    """The ad with the headline from before a change."""
 
     # The phrases of a copy change.
     phrase: str = ""

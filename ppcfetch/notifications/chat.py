@@ -108,7 +108,6 @@ class ChatMessage:
     """Lines without a rank of their own. They count as rank 0, and are dropped from the end."""
     notes: Sequence[str] = ()
     links: Sequence[tuple[str, str]] = ()
-    """Pairs of (label, URL)."""
     more_url: str = ""
     """The URL of a page that shows the dropped lines."""
     ranked: Sequence[RankedLine] = ()
@@ -165,7 +164,6 @@ def _neutralise_cached(text: str) -> str:
 
 
 def _shorter_versions(message: ChatMessage) -> Iterator[ChatMessage]:
-    """Yield the message, then ever shorter ones that say how much they leave out."""
     lead = _clean_line(message.lead, MAX_LEAD_LENGTH)
     lines = [RankedLine(_clean_line(text), rank=0) for text in message.lines]
     lines += [replace(line, text=_clean_line(line.text)) for line in message.ranked]

@@ -231,7 +231,6 @@ def read_coverage(draft: Draft) -> SubscriptionCoverage:
 
 
 def _read_limits(draft: Draft, *, with_last_check_given: set[DomainName]) -> NewsLimits:
-    """Return the warnings that news may be missing, for the domains that need one."""
     followed = draft.followed
     # "Not checked since 3 May" is warning enough, unless earlier checks have missed ads too.
     without_warning = with_last_check_given - set(followed.with_gap)

@@ -125,7 +125,6 @@ def select_arrivals_to_defer(connection: Connection, rows: Sequence[Event]) -> l
 
 
 def _is_large_arrival(event: Event) -> bool:
-    """Return whether a rival has a new advertiser with enough ads to be a launch."""
     if event.kind is not Kind.ADVERTISER_ACTIVE or not event.is_at_rival:
         return False
     is_ordinary_update = is_update(event) and not is_warning(event)

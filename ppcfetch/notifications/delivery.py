@@ -45,6 +45,8 @@ MAX_RETRY_DELAY = timedelta(hours=1)
 """The cap on the exponential backoff. `ATTEMPTS_IN_OUTAGE` attempts then span two days."""
 _MAX_DOUBLINGS = 10  # Keeps the uncapped delay from overflowing.
 
+type _SendError = MessageNotSent | MessageRefused
+
 
 @dataclass(frozen=True, slots=True)
 class _Progress:
@@ -61,10 +63,8 @@ class NotificationSender:
     """Sends notifications using this installation's mail and webhook settings."""
 
     site: str
-    """The site's base URL, for links."""
     mail: MailServer | None = None
     networks: Sequence[Network] = ()
-    """The private networks that webhooks are allowed to reach."""
 
     def deliver(self, subscription: Subscription, notice: Notice, message_id: str) -> None:
         """Render and send a notice. Raises: MessageRefused, MessageNotSent."""
@@ -186,7 +186,7 @@ def _send_saved_notice(
 def _handle_failure(
     run: JobRun,
     subscription: Subscription,
-    error: MessageNotSent | MessageRefused,
+    error: _SendError,
     *,
     database: Engine,
     steps: JobStepStore,
@@ -222,10 +222,7 @@ def _handle_failure(
 
 
 def _record_mail_failure(
-    connection: Connection,
-    subscription_id: int,
-    job_id: int,
-    error: MessageNotSent | MessageRefused,
+    connection: Connection, subscription_id: int, job_id: int, error: _SendError
 ) -> bool:
     """Return whether the site's mail server is to blame, and if so record since when it fails."""
     select_job = t"SELECT created_at FROM jobs WHERE id = {job_id}"

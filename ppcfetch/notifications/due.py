@@ -29,7 +29,6 @@ from ppcfetch.watches.lateness.notices import record_late_watches
 from ppcfetch.watches.lateness.stoppages import why_checks_stopped
 
 MESSAGE = "message"
-"""The kind of job that sends a notification."""
 MAX_PER_ROUND = 200
 
 
@@ -66,7 +65,7 @@ def _queue_due_jobs(connection: Connection) -> int:
     checks_stopped = is_any_at_once and bool(why_checks_stopped(connection))
     actions = {}
     to_send_or_delay = []  # A digest is delayed a little if checks of its domains are running.
-    idle = []  # These have had no news for a day.
+    idle = []  # These have had no news for a day; `is_quiet` says why that matters.
     for candidate in candidates:
         action = decide(candidate, facts[candidate.id], has_stopped=checks_stopped)
         actions[candidate.id] = action
@@ -108,10 +107,7 @@ def _lock_unchanged(connection: Connection, candidates: Sequence[Candidate]) -> 
 
 
 def _mark_idle_as_reported(connection: Connection, idle: Sequence[Candidate]) -> None:
-    """Mark subscriptions without news as reported up to now, unless they have changed meanwhile.
-
-    Otherwise, a domain added after months without news would bring the news of all those months.
-    """
+    """Mark subscriptions without news as reported up to now, unless they have changed."""
     if not idle:
         return
     versions = [candidate.version for candidate in idle]

@@ -16,7 +16,6 @@ from ppcfetch.notifications.frequency import BATCHING_DELAY, Frequency
 MAX_WAIT = timedelta(hours=1)
 """How long a daily or weekly notification waits for checks in progress."""
 REMIND_EVERY = timedelta(days=1)
-"""How often "at once" subscribers are reminded that checks have stopped."""
 QUIET_AFTER = timedelta(days=1)  # An "at once" subscription is idle after this long without news.
 
 
@@ -32,7 +31,6 @@ class Candidate(NamedTuple):
     frequency: str
     next_at: datetime
     notified_until: datetime
-    """The time up to which news has been reported."""
     sent_at: datetime | None = None
     waiting_since: datetime | None = None  # When it began to wait for running checks.
     is_disabled: bool = False
@@ -47,7 +45,6 @@ class SubscriptionFacts(NamedTuple):
     has_unreported_changes: bool = False
     """Whether any domain has unreported changes, even if they prove too minor to send."""
     is_being_read: bool = False
-    """Whether the ads of a changed domain are still being read."""
     first_check_at: datetime | None = None
     """When a changed domain's last check ended. If several have changed, the earliest such time."""
     last_check_at: datetime | None = None

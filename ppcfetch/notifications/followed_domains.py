@@ -38,7 +38,6 @@ class FollowedDomains:
     muted_until: Mapping[str, datetime]
     """By domain name: the time up to which its news is not sent; see `_read_muted_until`."""
     with_events: Sequence[DomainName]
-    """They have events after the last one that was reported."""
     with_gap: Sequence[DomainName]
     """Their checks have missed some of their ads."""
     without_complete_check: Sequence[DomainName]
@@ -47,7 +46,6 @@ class FollowedDomains:
     unchecked: Mapping[DomainName, datetime | None]
     """They were not checked in the period. The value is the time of their last check, if any."""
     failing_since: Mapping[DomainName, datetime]
-    """The domains whose checks are failing, and when that began."""
     failing_known_until: Mapping[DomainName, date | None]
     """For the domains that may be failing: the day until which their ads are known."""
 
@@ -110,7 +108,6 @@ def _read_summary(connection: Connection, subscription: Subscription, period: Pe
 
 
 def _domain_states(subscription: Subscription) -> Template:
-    """Return a query with one row for each of a subscription's domains."""
     # The imported conditions refer to `subscriptions`, `wanted` and `domains` by these names.
     return t"""
         WITH asked_to_agree AS (

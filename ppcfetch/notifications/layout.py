@@ -237,7 +237,6 @@ def _shared_link(item: ShownItem) -> NoticeLink:
 
 
 def _lead_ad(lead: ShownItem) -> AdText | None:
-    """Return an example ad to show below the lead, if one is needed and suitable."""
     row = lead.row
     # In these cases, the lead already quotes the words of an ad.
     if row.copy_change or change_quoted_in_launch(row) or lead.line.evidence:

@@ -30,9 +30,7 @@ from ppcfetch.formatting import _, isolate_bidi
 MAX_DOMAINS = 50
 """The maximum number of domains in a webhook's data, and of rows in a notification."""
 MAX_FINDINGS = 20
-"""The maximum number of brand alert findings in a webhook's data."""
 MAX_NAMES = 10
-"""The maximum number of names listed in one sentence or row."""
 MAX_AD_TEXT_LENGTH = 300
 """The length limit of a quoted headline or description, in characters."""
 
@@ -169,7 +167,6 @@ class Notice:
     """The label of the link to `path` if news was omitted, such as "See 3 more updates"."""
     notes: tuple[str, ...] = ()  # Closing sentences, such as which domains were not checked.
     reason: str = ""
-    """The footer that explains why the user receives this notification."""
 
     # The structured data, which only webhooks get.
     data: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)

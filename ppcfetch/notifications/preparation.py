@@ -154,7 +154,6 @@ def _with_list_name(subscription: Subscription, notice: Notice) -> Notice:
 
 
 def _describe_reason(draft: Draft) -> str:
-    """Return the footer that explains why the user receives the notification."""
     if draft.period.is_test:
         return _("You asked for this test notification. It covers the last seven days.")
     total, advertisers = draft.followed.total, draft.followed.advertisers

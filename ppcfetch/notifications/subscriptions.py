@@ -42,7 +42,6 @@ from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.restart import restart_jobs
 
 MAX_SUBSCRIPTIONS = 20
-"""The limit per user."""
 TOKEN_BYTES = 24
 WEEKDAY_NAMES = (
     _("Monday"),
@@ -73,7 +72,6 @@ class SubscriptionOptions:
     """1 for Monday to 7 for Sunday."""
     hour: int = 8
     even_if_nothing: bool = False
-    """Whether a notification is sent even when nothing is new."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +99,6 @@ class Subscription:
     """Whether an "at once" subscription has changes that no notification has considered yet."""
     time_zone: str = "UTC"
     notified_position: int = 0
-    """The serial number of the last event reported."""
     mail_failing_since: datetime | None = None
     """When the site's mail server first failed to accept the pending notification."""
 
@@ -416,7 +413,6 @@ def _update_options(
 
 
 def _read_rows(connection: Connection, condition: Template) -> Sequence[Row[Any]]:
-    """Return one row per subscription that meets `condition`, oldest first."""
     query = t"""
         SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret,
             rhythm, weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at,
@@ -464,7 +460,6 @@ def _read_duplicate_ids(
 
 
 def _require_visible_list(connection: Connection, user: int, choice: SubscriptionOptions) -> None:
-    """Raise NotAllowedNow if `choice` names a list that the user may not see."""
     if choice.list_id is None:
         return
     query = t"SELECT true FROM ({visible_lists_sql(user)}) seen WHERE id = {choice.list_id}"

@@ -57,7 +57,7 @@ def read_unreported_news(
         AllEvents(followed.with_events, period.event_filter, skipped_until=followed.muted_until),
         user_id,
         extra_events=[*deferred_before, *brand_events],
-        prepare_events=partial(_prepare_for_merging, connection, subscription),
+        prepare=partial(_prepare_for_merging, connection, subscription),
     )
     rows = news.rows
     events = [*news.selected_events, *deferred_before]
@@ -120,7 +120,6 @@ def _unhide_if_no_other_news(events: Sequence[Event]) -> list[Event]:
 def _defer(
     connection: Connection, user_id: int, rows: Sequence[NewsRow], events: Sequence[Event]
 ) -> tuple[list[NewsRow], list[int]]:
-    """Return the rows to report now, and the IDs of the events to defer."""
     # A new advertiser waits if its ads may become a launch.
     arrival_ids = select_arrivals_to_defer(connection, rows)
     current_rows = []
@@ -138,7 +137,6 @@ def _defer(
 
 
 def _reported_ids(rows: Sequence[NewsRow]) -> set[int]:
-    """Return the IDs of the events that the rows report."""
     all_rows = list(rows)
     for row in rows:
         all_rows += row.nested_rows

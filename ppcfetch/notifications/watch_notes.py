@@ -92,13 +92,23 @@ def read_watch_notes(
     # A late watch has either been given a longer interval, which is no fault, or it is overdue.
     slowed_count = sum(group.count for group in groups_by_cause if group.interval)
     overdue_count = len(late) - slowed_count
-    subject = _choose_subject(
-        overdue_count,
-        slowed_count,
-        needs_agreement=bool(need_agreement),
-        has_resumed=bool(resumed),
-        has_cost_grown=bool(cost_note),
-    )
+    # The most important topic supplies the subject.
+    if overdue_count:
+        subject = plural(
+            overdue_count, "{} watch is not checked on time", "{} watches are not checked on time"
+        )
+    elif slowed_count:
+        subject = plural(
+            slowed_count, "{} watch has a new interval", "{} watches have a new interval"
+        )
+    elif need_agreement:
+        subject = _("A large domain needs your agreement")
+    elif resumed:
+        subject = _("Checks have resumed")
+    elif cost_note:
+        subject = _("Watching has become dearer")
+    else:
+        subject = _("A full check is postponed")
     return WatchNotes(
         sentences=[sentence for sentence in sentences if sentence],
         subject=subject,
@@ -107,30 +117,6 @@ def read_watch_notes(
         partly_read=[check.domain for check in need_agreement] + postponed,
         is_warning=overdue_count > 0,
     )
-
-
-def _choose_subject(
-    overdue_count: int,
-    slowed_count: int,
-    *,
-    needs_agreement: bool,
-    has_resumed: bool,
-    has_cost_grown: bool,
-) -> str:
-    """Return a subject line about the most important topic."""
-    if overdue_count:
-        return plural(
-            overdue_count, "{} watch is not checked on time", "{} watches are not checked on time"
-        )
-    if slowed_count:
-        return plural(slowed_count, "{} watch has a new interval", "{} watches have a new interval")
-    if needs_agreement:
-        return _("A large domain needs your agreement")
-    if has_resumed:
-        return _("Checks have resumed")
-    if has_cost_grown:
-        return _("Watching has become dearer")
-    return _("A full check is postponed")
 
 
 def _read_unreported_notices(

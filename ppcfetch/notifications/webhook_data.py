@@ -49,7 +49,6 @@ _ADVERTISER_KINDS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.ADVERTISER_QUIET})
 
 type _Json = dict[str, Any]
 type _AdvertisersByKey = Mapping[tuple[DomainName, str], PayingAdvertiser]
-"""Advertisers by (domain, advertiser ID)."""
 
 
 def with_webhook_data(draft: Draft, notice: Notice) -> Notice:
@@ -143,7 +142,6 @@ def _domain_data(
     *,
     standing: Sequence[PayingAdvertiser],
 ) -> _Json:
-    """Return a domain's counts, advertisers and wordings."""
     events_by_kind = group_events(events, lambda event: event.kind)
     arrivals = {
         event.advertiser_id: event for event in events_by_kind.get(Kind.ADVERTISER_ACTIVE, ())
@@ -187,7 +185,6 @@ def _domain_data(
 
 
 def _advertisers_of(events: Iterable[Event], advertisers: _AdvertisersByKey) -> list[_Json]:
-    """Return a JSON object for each distinct advertiser of the events."""
     keys = dict.fromkeys((event.domain, event.advertiser_id or "") for event in events)
     return [_advertiser_data(advertisers[key]) for key in keys if key in advertisers]
 

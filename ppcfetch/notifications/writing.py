@@ -37,7 +37,6 @@ class NoticeUrls:
     site: str
     """The site's base URL, without a trailing slash."""
     stop: str
-    """The unsubscribe URL, which works without signing in."""
     overview: str = "/watch"
     """The path of the page that lists all the subscription's domains."""
 
@@ -169,7 +168,6 @@ def _running_row_as_text(row: RunningAdsRow, count_width: int) -> str:
 
 
 def _quote_block(evidence: str) -> str:
-    """Format quoted ad text as an indented block to append to a sentence."""
     if not evidence:
         return ""
     return "\n" + indent(_wrap(evidence, _INDENTED_WIDTH), "  | ")
@@ -209,7 +207,6 @@ def _html_sections(notice: Notice) -> list[NoticeSection]:
 
 
 def _legacy_section(notice: Notice) -> NoticeSection:
-    """Convert the rows of a notice that an older release stored."""
     entries = []
     for row in notice.rows:
         for entry in row.news:
@@ -218,7 +215,6 @@ def _legacy_section(notice: Notice) -> NoticeSection:
 
 
 def _legacy_lines(notice: Notice) -> list[chat.RankedLine]:
-    """Return a line for each row of a notice that an older release stored."""
     lines = []
     for row in notice.rows:
         news = "; ".join(str(entry) for entry in row.news)

@@ -176,7 +176,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
         biggest_events,
         author,
         extra_events=takedowns,
-        prepare_events=lambda events: events_for_client(filter_events(events)),
+        prepare=lambda events: events_for_client(filter_events(events)),
     )
     ranked_events = rank_major_rows(news.rows, with_feeds=with_feeds and with_volume_changes)
     events_by_rival = group_events(ranked_events, lambda event: event.domain)

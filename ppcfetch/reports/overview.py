@@ -240,7 +240,7 @@ def _read_news(
         BiggestEvents(limits, period.first, period.last),
         viewer,
         extra_events=[event for event in brand_events if event.domain in domains],
-        prepare_events=partial(with_clients, rivals=set(roles.rivals)),
+        prepare=partial(with_clients, rivals=set(roles.rivals)),
     )
 
 

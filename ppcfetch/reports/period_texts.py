@@ -77,7 +77,7 @@ def read_found_changes(
         BiggestEvents(limits, period.first, period.last, rule=PeriodRule.FOUND),
         viewer,
         # Every domain that is not a rival is a client, whose warnings rank first.
-        prepare_events=partial(with_clients, rivals=set(roles.rivals)),
+        prepare=partial(with_clients, rivals=set(roles.rivals)),
     )
     biggest_rows, omitted_rows = split_biggest(news.rows, MAX_CHANGES)
     [rows_with_text] = news.detailed(biggest_rows, ads=0)  # A sentence needs no example ads.

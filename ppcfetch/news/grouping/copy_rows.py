@@ -40,10 +40,7 @@ def fold_wordings(events: Sequence[NewsRow]) -> Iterator[NewsRow]:
 
 
 def _same_change_key(event: NewsRow, change: CopyChange, change_ids: Mapping[int, int]) -> Hashable:
-    """Return a key that is equal for all wordings of one change.
-
-    Each of the three cases has a key of its own shape, so they never match each other.
-    """
+    """Return a key that is equal for all wordings of one change."""
     for step in event.steps or (event,):
         if step.id in change_ids:  # An amount has changed, as from $80 to $60.
             return change_ids[step.id]

@@ -50,7 +50,6 @@ def fold_new_ads(
 
 
 def _joins_arrival(arrival: Event, new_ads: Event, *, arrival_warns: bool) -> bool:
-    """Return whether new ads belong in the row of their advertiser's arrival."""
     if _is_counted_in(arrival, new_ads):
         return True
     # Later ads join only if the arrival is a warning, or is an unreviewed advertiser at a client.

@@ -134,8 +134,7 @@ def with_clients(events: Iterable[Event], rivals: Collection[DomainName]) -> lis
     marked = []
     for event in events:
         if event.domain in rivals and event.kind is not Kind.BRAND:
-            is_minor_kind = event.news_kind.weight in {Weight.OTHER, Weight.ROUTINE}
-            if is_minor_kind:
+            if event.news_kind.weight in {Weight.OTHER, Weight.ROUTINE}:
                 marked.append(event)
             else:
                 marked.append(replace(event, is_at_rival=True))

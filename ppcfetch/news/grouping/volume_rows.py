@@ -132,8 +132,7 @@ def _index_earliest_third_party_launches(
 
 
 def _absorb(leading_row: NewsRow, other_row: NewsRow) -> NewsRow:
-    own_parts = leading_row.parts_or_self
-    return replace(leading_row, parts=[*own_parts, *other_row.single_events])
+    return replace(leading_row, parts=[*leading_row.parts_or_self, *other_row.single_events])
 
 
 def _is_warning(row: Event) -> bool:
@@ -191,7 +190,6 @@ def _with_children(parent: NewsRow, children: Sequence[NewsRow]) -> NewsRow:
 
 
 def _find_parent_id(row: NewsRow, windows: Sequence[NestingWindow]) -> int | None:
-    """Return the ID of the row to list a row of copy changes beneath, or None."""
     if not windows or row.copy_change is None or row.copy_change.is_minor or not row.is_by_owner:
         return None
     events = [

@@ -30,13 +30,12 @@ type FractionsByDay = Mapping[date, Sequence[AdFraction]]
 
 
 class _RangeTotal(NamedTuple):
-    """How many ads a domain showed in a date range."""
-
     first: date
     last: date
     ads: int
 
 
+type _DaysByDomain = Mapping[str, Collection[date]]
 type _TotalsByDay = Mapping[date, Sequence[_RangeTotal]]
 
 
@@ -73,9 +72,7 @@ class _Counters(NamedTuple):
 
 
 def read_fractions(
-    connection: Connection,
-    days_by_domain: Mapping[str, Collection[date]],
-    keys: Collection[AdvertiserKey],
+    connection: Connection, days_by_domain: _DaysByDomain, keys: Collection[AdvertiserKey]
 ) -> dict[AdvertiserKey, FractionsByDay]:
     """Return the given accounts' fractions on the days of their domains, in one query."""
     total_keys = [(domain, _ALL_ADVERTISERS) for domain in days_by_domain]
@@ -89,9 +86,7 @@ def read_fractions(
 
 
 def read_large_fractions(
-    connection: Connection,
-    days_by_domain: Mapping[str, Collection[date]],
-    reviewed: Collection[AdvertiserKey],
+    connection: Connection, days_by_domain: _DaysByDomain, reviewed: Collection[AdvertiserKey]
 ) -> dict[AdvertiserKey, FractionsByDay]:
     """Find the domains' large accounts, except the `reviewed`, and return their fractions."""
     if not days_by_domain:
@@ -218,19 +213,15 @@ def _read_large_accounts(
 
 
 def _read_counters(
-    connection: Connection,
-    keys: Collection[AdvertiserKey],
-    days_by_domain: Mapping[str, Collection[date]],
+    connection: Connection, keys: Collection[AdvertiserKey], days_by_domain: _DaysByDomain
 ) -> list[_Counters]:
     """Return each account's counters, far enough back for 30 days up to each day."""
     if not keys:
         return []
-    first_day_by_domain = {
-        domain: min(dates) - MONTH_SPAN for domain, dates in days_by_domain.items()
-    }
+    start_days = {domain: min(days) - MONTH_SPAN for domain, days in days_by_domain.items()}
     domains = [domain for domain, _advertiser in keys]
     advertiser_ids = [advertiser for _domain, advertiser in keys]
-    first_days = [first_day_by_domain[domain] for domain in domains]
+    first_days = [start_days[domain] for domain in domains]
     statement = t"""
         SELECT asked.domain, asked.advertiser_id, counters.*
         FROM unnest(

@@ -43,7 +43,6 @@ class _BiggestChanges:
     unloaded_row_counts: Counter[tuple[str, str]] = field(default_factory=Counter)
     """How many non-minor news rows were not loaded, by (domain, kind of copy change)."""
     domains_with_copy_changes: frozenset[str] = frozenset()
-    """The domains that have made any copy change, including minor changes."""
 
 
 def read_biggest_changes(  # noqa: PLR0913 - options with defaults
@@ -93,8 +92,8 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
     unloaded_by_kind = Counter[tuple[str, str]]()
     unloaded_by_parent = Counter[int]()
     for group in groups:
-        if group.is_top_story:
-            top_ids += group.event_ids or ()
+        if group.event_ids:  # Only a top story has its events listed. The others are counted.
+            top_ids += group.event_ids
         elif group.section == "nested":
             unloaded_by_parent[group.parent_id] += group.story_count
         elif group.section == "own_row":
@@ -144,7 +143,6 @@ def _is_in_period_sql(earliest_day: date, last_day: date, rule: PeriodRule) -> T
 def _read_change_days(
     connection: Connection, first_days: Mapping[DomainName, date], is_in_period: Template
 ) -> dict[AdvertiserKey, list[date]]:
-    """Return the days of the period on which each account made copy changes."""
     if not first_days:
         return {}
     domains = [domain.name for domain in first_days]
@@ -169,7 +167,6 @@ def _read_owner_accounts(
     change_days: Mapping[AdvertiserKey, Sequence[date]],
     viewer: int | None,
 ) -> dict[str, list[str]]:
-    """Return, by domain, the IDs of the accounts that advertise for its owner."""
     # An advertiser that is followed directly has its ID in `domain`, and is its own owner.
     accounts = {domain: [domain] for domain in domains}
     keys = [(domain, account) for domain, account in change_days if account != domain]
@@ -206,10 +203,7 @@ def _read_nesting_windows(
 
 
 def _with_feed_totals(events: Sequence[Event], feed_groups: Sequence[StoryGroup]) -> list[Event]:
-    """Record on each price feed's biggest change how many of its changes were not loaded.
-
-    The feed becomes one row, "300 price changes; for example…", which is led by that change.
-    """
+    """Record on each price feed's biggest change how many of its changes were not loaded."""
     events_by_id = {event.id: event for event in events}
 
     # Choose each domain's example among the changes that were loaded.
@@ -223,9 +217,8 @@ def _with_feed_totals(events: Sequence[Event], feed_groups: Sequence[StoryGroup]
     for event in biggest_first(price_changes):
         example_ids.setdefault(event.domain.name, event.id)
 
-    # Add the totals of the other changes to the example.
     for group in feed_groups:
-        if group.is_top_story:
+        if group.event_ids:
             continue
         example = events_by_id[example_ids[group.domain]]
         events_by_id[example.id] = replace(

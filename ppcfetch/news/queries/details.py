@@ -24,7 +24,6 @@ from ppcfetch.news.queries.rough_days import AdKey
 from ppcfetch.news.queries.volume_details import with_volume_change_details
 
 _MAX_VARIANTS = 5
-"""The maximum number of phrases that a news row names besides its first."""
 
 
 def with_details(

@@ -29,7 +29,6 @@ class EventFilter:
     after: int | None = None
     """The last position already seen (exclusive)."""
     until: int | None = None
-    """The last position to include."""
     known_after: datetime | None = None
     found_in: tuple[date, date] | None = None
     """The first and last day on which an event may have become news."""
@@ -140,7 +139,6 @@ def not_routine_sql(of_domains: Template, passes_filter: Template) -> Template:
 
 
 def _unwanted_advertisers_sql(of_domains: Template, viewer: int | None) -> Template:
-    """Select the advertisers that are "somebody else" for the viewer."""
     return t"""
         SELECT domain, advertiser_id
         FROM ({viewer_verdicts_sql(of_domains, viewer)}) viewer_verdicts

@@ -16,9 +16,7 @@ from ppcfetch.news.queries.details import with_details
 from ppcfetch.news_kinds import Weight
 
 FEED_PAGE_SIZE = 50
-"""The number of entries on a page of a feed."""
 _MAX_ROWS = 20
-"""The maximum number of news rows in an entry."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -37,12 +37,12 @@ def with_follow_ups(
     after: int | None,
     viewer: int,
     *,
-    prepare_events: Callable[[Sequence[Event]], Sequence[Event]] = list,
+    prepare: Callable[[Sequence[Event]], Sequence[Event]] = list,
 ) -> list[Event]:
     """Return the events, marking those that continue an earlier update as known to the viewer.
 
     `after` is the position (serial number) of the last news already reported. If a change only now
-    has enough impact, its earlier events are added to the result. `prepare_events` marks earlier
+    has enough impact, its earlier events are added to the result. `prepare` marks earlier
     events as a client's or a rival's, which affects whether they were updates.
     """
     events = [_mark_if_late(event) for event in events]
@@ -55,9 +55,7 @@ def with_follow_ups(
     earlier_events = read_events_by_id(connection, earlier_ids, viewer)
 
     current_ids = {event.id for event in events}
-    reported_events = prepare_events(
-        [event for event in earlier_events if event.id not in current_ids]
-    )
+    reported_events = prepare([event for event in earlier_events if event.id not in current_ids])
     known_ids = _already_announced_launch_ids(events, reported_events)
 
     # A change that has spread is known if its earlier events had enough impact to be announced.
@@ -155,7 +153,6 @@ def _is_launch(event: Event) -> bool:
 
 
 def _mark_if_late(event: Event) -> Event:
-    """Demote a volume change that was found over two weeks after it was certain."""
     if event.volume_change is None or event.is_backfilled:
         return event
     certain_on = established_on(event.kind, event.day, event.volume_change)

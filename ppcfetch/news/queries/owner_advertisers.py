@@ -136,7 +136,11 @@ def _select_accounts(
             candidates.add(key)
     records = read_records(connection, candidates)
 
-    known_verdicts = _given_or_inferred_verdicts(verdicts, records)
+    known_verdicts = {key: verdict for key, verdict in verdicts.items() if verdict}
+    for key, record in records.items():
+        inferred_verdict = AdvertiserAccount(record).verdict
+        if inferred_verdict:
+            known_verdicts[key] = inferred_verdict
     if clients is None:
         client_names = _read_clients_with_unfamiliar_accounts(connection, records, viewer)
     else:
@@ -161,17 +165,6 @@ def _select_accounts(
     for key, name in _read_names(connection, keys_to_name).items():
         owners[key] = owners[key]._replace(name=name)
     return owners
-
-
-def _given_or_inferred_verdicts(
-    verdicts: Mapping[AdvertiserKey, Verdict | None], records: Mapping[AdvertiserKey, AccountRecord]
-) -> dict[AdvertiserKey, Verdict]:
-    known_verdicts = {key: verdict for key, verdict in verdicts.items() if verdict}
-    for key, record in records.items():
-        inferred_verdict = AdvertiserAccount(record).verdict
-        if inferred_verdict:
-            known_verdicts[key] = inferred_verdict
-    return known_verdicts
 
 
 def _days_as_owner(
@@ -208,7 +201,6 @@ def _read_clients_with_unfamiliar_accounts(
 def _read_names(
     connection: Connection, keys: Collection[AdvertiserKey]
 ) -> Mapping[AdvertiserKey, str]:
-    """Return the names of those accounts that are not named after their domain."""
     if not keys:
         return {}
     ids = [advertiser for _domain, advertiser in keys]

@@ -48,7 +48,6 @@ class BiggestEvents:
     """A request for a period's events without routine new ads, and only the top copy changes."""
 
     max_copy_rows: Mapping[DomainName, int]
-    """Maps each domain to the maximum number of rows that its copy changes may get."""
     first_day: date
     last_day: date
     kinds: Collection[Kind] = REPORTED_KINDS
@@ -60,7 +59,6 @@ class BiggestEvents:
     with_payers: bool = True
     """Whether to include the volume changes of third-party advertisers."""
     with_low_impact: bool = False
-    """Whether to include copy changes that affect very few ads."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +85,6 @@ class RankedNews:
     unloaded_row_counts: Counter[tuple[str, str]]
     """For `BiggestEvents`: how many rows of copy changes were not loaded, by (domain, kind)."""
     domains_with_copy_changes: frozenset[str]
-    """For `BiggestEvents`: the domains with any copy change, even a minor one."""
 
     def detailed(self, *sections: Sequence[NewsRow], ads: int = 1) -> list[list[DetailedRow]]:
         """Load the details for several lists of rows in one batch, with `ads` examples per row."""
@@ -108,21 +105,19 @@ def read_ranked_news(
     viewer: int,
     *,
     extra_events: Sequence[Event] = (),
-    prepare_events: Callable[[Sequence[Event]], Sequence[Event]] = list,
+    prepare: Callable[[Sequence[Event]], Sequence[Event]] = list,
 ) -> RankedNews:
     """Return the wanted events, merged into rows and ranked for the user with the ID `viewer`.
 
     `extra_events` come from elsewhere, such as the findings of brand alerts. Before merging,
-    `prepare_events` may filter the events or mark them, say as a rival's. It is also called for
+    `prepare` may filter the events or mark them, say as a rival's. It is also called for
     earlier news, to tell what the viewer has already been shown.
     """
     if isinstance(request, AllEvents):
-        selected = _select_all(
-            connection, request, viewer, extra_events, prepare_events=prepare_events
-        )
+        selected = _select_all(connection, request, viewer, extra_events, prepare=prepare)
     else:
         selected = _select_biggest(connection, request, viewer, extra_events)
-    events = prepare_events(selected.events)
+    events = prepare(selected.events)
     return RankedNews(
         connection,
         rows=merge(event for event in events if event.kind is not Kind.TRACKING_BEGAN),
@@ -141,7 +136,7 @@ def _select_all(
     viewer: int,
     extra_events: Sequence[Event],
     *,
-    prepare_events: Callable[[Sequence[Event]], Sequence[Event]],
+    prepare: Callable[[Sequence[Event]], Sequence[Event]],
 ) -> _Selected:
     span, kinds = request.span, {*REPORTED_KINDS, Kind.TRACKING_BEGAN}
     events_in_span = read_events(
@@ -152,9 +147,8 @@ def _select_all(
         skipped_until = request.skipped_until.get(event.domain.name)
         if skipped_until is None or event.known_at > skipped_until:
             stored.append(event)
-    # Demote events that only continue earlier news.
     events = with_follow_ups(
-        connection, [*stored, *extra_events], span.after, viewer, prepare_events=prepare_events
+        connection, [*stored, *extra_events], span.after, viewer, prepare=prepare
     )
     return _Selected(stored, events)
 
@@ -195,16 +189,14 @@ def _select_biggest(
     if not request.with_volume_changes:
         events = [replace(event, is_side_effect=False) for event in events]
     if request.rule is not PeriodRule.HAPPENED:
-        events = [
-            _mark_if_found_late(event, request.first_day, request.last_day) for event in events
-        ]
+        first, last = request.first_day, request.last_day
+        events = [_mark_if_found_late(event, first, last) for event in events]
     return _Selected(stored, events, unloaded_rows, changed_domains)
 
 
 def _read_all_but_copy_changes(
     connection: Connection, request: BiggestEvents, viewer: int
 ) -> list[Event]:
-    """Return the period's volume changes, and its other events of the wanted kinds."""
     domains = list(request.max_copy_rows)
     first, last = request.first_day, request.last_day
     other_kinds = set(request.kinds) - VOLUME_CHANGE_KINDS
@@ -232,7 +224,6 @@ def _read_all_but_copy_changes(
 
 
 def _mark_if_found_late(event: Event, first: date, last: date) -> Event:
-    """Set `found_on` if an event happened before a period, and became news in it."""
     happened_on = effective_date(event.kind, event.day)
     if event.copy_change and event.away_since:
         happened_on = event.away_since

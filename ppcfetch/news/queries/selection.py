@@ -44,7 +44,6 @@ from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import AdvertiserKey
 
 REPORTED_KINDS = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
-"""The stored kinds that are worth reporting."""
 _KINDS_BY_VALUE = {kind.value: kind for kind in Kind}
 _COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
 _VOLUME_CHANGE_DECODER = msgspec.json.Decoder(VolumeChange)

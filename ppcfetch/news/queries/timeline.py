@@ -46,7 +46,6 @@ from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.news_kinds import Kind
 
 _LATEST_ROWS = 3
-"""The number of rows in the *Latest* section."""
 _PAGE_SIZE = 100
 
 
@@ -63,9 +62,7 @@ class Timeline:
     began: date | None
     """The day of the first complete check."""
     active: int
-    """The domain's active ads."""
     is_unfinished: bool
-    """Whether background work may still add events."""
     pauses: Sequence[HistoryRow] = ()
     """The rows about a rival's accounts pausing or returning, listed apart from `entries`."""
 
@@ -123,7 +120,6 @@ def _with_chart_mark(rows: list[NewsRow], mark: NewsRow, first_day: date) -> lis
 def _rank_for_latest(
     events: Iterable[Event], domain: DomainName, *, is_rival: bool
 ) -> list[NewsRow]:
-    """Merge events into ranked rows, with minor changes and routine new ads last."""
     # The page lists the advertisers elsewhere, so events about them should rank low. That is how a
     # rival's events are ranked, so treat the domain as a rival, and restore the truth afterwards.
     rows = []
@@ -138,7 +134,6 @@ def _rank_for_latest(
 def _read_events_and_takedowns(
     connection: Connection, domain_page: DomainPage, event_filter: EventFilter, viewer: int | None
 ) -> dict[int, Event]:
-    """Return the events that pass a filter, and any ongoing takedown, by ID."""
     events = read_events(connection, [domain_page.domain], event_filter, viewer)
     # Drop the takedowns from before the last check that found the ads to be back.
     ads_back_check_id = max((event.check_id for event in events if event.ends_takedown), default=0)

@@ -51,7 +51,6 @@ class DomainScope:
     domain: str
     first_day: date
     owner_accounts: Sequence[str]
-    """The IDs of the accounts that advertise for the domain's owner."""
     windows: Sequence[NestingWindow]
     """The days of the launches, stops and the like, beneath which copy changes are listed."""
 
@@ -71,11 +70,6 @@ class StoryGroup(NamedTuple):
     price_changes: int
     net_cut_impact: float
     """The impact of the price cuts minus that of the rises."""
-
-    @property
-    def is_top_story(self) -> bool:
-        """Whether its events are to be loaded, rather than only counted."""
-        return bool(self.event_ids)
 
 
 def read_stories(
@@ -282,7 +276,6 @@ def _stories_sql() -> Template:
 
 
 def _ranked_stories_sql(max_own_rows: int, *, with_low_impact: bool) -> Template:
-    """Put each story into a section, and mark the top stories of each section."""
     return t"""
         SELECT *,
             row_number() OVER (

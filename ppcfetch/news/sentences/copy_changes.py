@@ -64,7 +64,6 @@ _NUMBER = re.compile(r"[\d.,]+")
 _MINUS = "\N{MINUS SIGN}"
 
 _VISIBLE_ROWS = 5
-"""The number of rows that are visible together with a page's opening sentence."""
 
 
 def describe_copy_change(row: DetailedRow, today: date) -> EventText:
@@ -72,7 +71,6 @@ def describe_copy_change(row: DetailedRow, today: date) -> EventText:
 
     Dates include their year if it differs from that of `today`.
     """
-    # The opening says who changed what.
     amounts = changed_amounts(row)
     template = _choose_template(row)
     if (
@@ -306,8 +304,7 @@ def _describe_list_item(event: DetailedRow, row: DetailedRow) -> Clause:
         amounts = changed_amounts(event)
         if amounts:
             parts.append(_(" (before: {})").format(isolate_bidi(amounts["was"])))
-    has_ended_since = event.steps and event.latest.away_since
-    if has_ended_since:
+    if event.steps and event.latest.away_since:  # The offer has ended since.
         parts.append(clause_about(event.latest, describe_timing(event.latest, row.day)))
     others = _describe_others(event)
     doubt = _(" (unconfirmed)") if event.is_doubted else ""

@@ -29,7 +29,6 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICT_LABELS
 
 MAX_WEEKDAY_AGE = timedelta(days=6)
-"""A day up to this long ago is named by its weekday."""
 
 
 def describe(row: DetailedRow, now: datetime | None = None) -> EventText:
@@ -229,7 +228,6 @@ def _brand_finding_line(row: DetailedRow) -> EventText:
 
 
 def _ad_count_line(row: DetailedRow) -> EventText:
-    """Describe an event whose link is a number of ads, such as a takedown."""
     template = row.news_kind.sentence
     line = fill_template(template, count_ads(row.ads), who=row.brand or row.title)
     line = with_expandable_list(line, row)

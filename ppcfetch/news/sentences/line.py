@@ -25,7 +25,6 @@ class EventText:
     was: str = ""
     """What the subject has replaced."""
     advertiser_id: str | None = None
-    """The advertiser that the subject names."""
     is_warning: bool = False
     label: str = ""
     path: str = ""
@@ -35,7 +34,6 @@ class EventText:
     evidence: str = ""
     """The ads' own words before and after a change, unless the sentence quotes them."""
     note: str = ""
-    """Secondary information, such as the number of ads."""
     is_doubted: bool = False
     has_days: bool = False
     """Whether the text includes the event's date."""

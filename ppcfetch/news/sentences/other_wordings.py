@@ -75,7 +75,6 @@ def unquoted_rows(row: DetailedRow) -> Sequence[DetailedRow]:
 
 
 def _is_quoted_in(quotation: str, others: Iterable[str]) -> bool:
-    """Return whether any of `others` contains all the phrases of `quotation`."""
     phrases = set(quotation.split(QUOTE_JOINER))
     return any(phrases.issubset(other.split(QUOTE_JOINER)) for other in others)
 

@@ -62,7 +62,6 @@ def describe_row(row: DetailedRow, now: datetime | None = None) -> EventText:
 
 
 def _choose_template(row: DetailedRow, today: date | None) -> str | None:
-    """Return the template of a row's full sentence; None if its kind has none."""
     match row.kind:
         case Kind.ADVERTISER_ACTIVE:
             return _arrival_template(row, today)

@@ -73,9 +73,8 @@ def describe_volume_change(
     # Record the events on which the words depend, so that a stored report can drop the sentence,
     # or only the offer's clause, if an event is withdrawn.
     whole_sentence = Clause(dependencies=dependencies_of(*row.single_events))
-    line = line.with_clauses(whole_sentence, (), draft.suffix, _new_offer_clause(row))
     return replace(
-        line,
+        line.with_clauses(whole_sentence, (), draft.suffix, _new_offer_clause(row)),
         label=row.news_kind.label,
         path=f"{page}/ads?{urlencode(filters_for_volume_change(row, change))}",
         is_sentence=True,
@@ -87,7 +86,6 @@ def describe_volume_change(
 
 def change_quoted_in_launch(row: DetailedRow) -> DetailedRow | None:
     """Return the launch's biggest new offer or phrase, if it is reliable enough to quote."""
-    # `listed_rows` has the copy changes that are listed beneath the row, the biggest first.
     if not row.volume_change or not row.listed_rows:
         return None
     biggest = row.listed_rows[0]
@@ -175,7 +173,10 @@ def _describe_cutback(row: DetailedRow, change: VolumeChange, today: date) -> _D
 def _describe_stop(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
     stop_day = day_in_words(row.day, today)
     if row.resumed_on:
-        return_day = _format_return_day(row.resumed_on, stopped_on=row.day, today=today)
+        # If the stop's day is written with its year, the return's must be too. A year is omitted
+        # only if it is that of the reference day, which `date.min` rules out.
+        reference_day = today if row.day.year == today.year else date.min
+        return_day = day_in_words(row.resumed_on, reference_day)
         template = _("{who} appears to have paused its ads: Google’s public archive shows {what}")
         link_text = _("no ad between {} and {}").format(stop_day, return_day)
     else:
@@ -191,13 +192,6 @@ def _describe_stop(row: DetailedRow, change: VolumeChange, today: date) -> _Draf
         advertiser = isolate_bidi(row.advertiser)
         suffix += _(", and {} had paid for {} of those").format(advertiser, number(advertiser_ads))
     return _Draft(template, link_text, suffix)
-
-
-def _format_return_day(resumed_on: date, *, stopped_on: date, today: date) -> str:
-    """Write the day with its year if the day of the stop has one, or if it is not this year."""
-    if stopped_on.year == today.year:
-        return day_in_words(resumed_on, today)
-    return day_in_words(resumed_on, date.min)  # No day is in that year, so the year is written.
 
 
 def _describe_return(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
@@ -241,7 +235,6 @@ def _third_party_template(row: DetailedRow, change: VolumeChange, verb: str) -> 
 
 
 def _advertiser_ads(event: Event, change: VolumeChange) -> int:
-    """Return how many of a volume change's ads belong to the event's advertiser."""
     return sum(share.ads for share in change.shares if share.advertiser_id == event.advertiser_id)
 
 

@@ -52,7 +52,7 @@ def test_a_reader_adapts_events_before_they_are_folded(connection):
     def without_first(events):
         return [one for one in events if one.id != first]
 
-    news = read_ranked_news(connection, EVERYTHING, VIEWER, prepare_events=without_first)
+    news = read_ranked_news(connection, EVERYTHING, VIEWER, prepare=without_first)
 
     assert [one.count for one in cuts(news)] == [2, 1]
 
