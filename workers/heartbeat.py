@@ -75,7 +75,6 @@ class Heartbeat:
             structlog.get_logger().warning("renewal.unknown", error=str(error))
 
     def _revoke_stalled(self, runs: Sequence[ActiveLease]) -> list[ActiveLease]:
-        """Revoke the leases of stalled jobs, and return the leases that are not revoked."""
         for run in runs:
             if run.is_stalled() and not run.is_done:
                 run.revoke(f"no progress for {self._limits.stall.total_seconds():g} s")

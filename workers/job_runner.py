@@ -26,7 +26,6 @@ class JobRunner:
     clock: Clock
     stopping: Signal
     paused: Signal
-    """Set while an operator has paused the pool."""
     budget: RunBudget | None
     """How long a job may run before it yields to other jobs; None for no limit."""
     max_attempts: int

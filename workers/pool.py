@@ -178,7 +178,6 @@ class WorkerPool:
         self._admitter.wake()  # There may be jobs that nothing has admitted yet.
 
     def _start_health_threads(self, alive_file: Path) -> None:
-        """Start the threads that report problems to `ppcfetch worker --check`."""
         self._start_thread("login-watcher", partial(self._login_watcher.watch, self.stopping))
         report = partial(report_problems, self.stopping, self._health_problem, alive_file)
         self._start_thread("health", report)
@@ -232,7 +231,6 @@ class WorkerPool:
                 notify_systemd()
 
     def _health_problem(self) -> str:
-        """Return why this worker is unhealthy, or an empty string if it is healthy."""
         cause = self._pause_watcher.database_problem(self._config.limits.lease)
         if cause:
             return f"it can renew no lease: {cause}; it continues when the database lets it in"

@@ -85,7 +85,6 @@ class Settler:
         return batch
 
     def _drop_lost_leases(self, batch: _Batch, database_error: str) -> _Batch:
-        """Drop and log the runs whose lease is lost, and return the others."""
         remaining = []
         for active, ended in batch:
             try:

@@ -78,7 +78,6 @@ class Sweeper:
         return self._interval.total_seconds() * factor
 
     def _try_sweep(self) -> bool:
-        """Sweep if this worker gets the lock, and return whether it did."""
         ports = self._ports
         report = sweep(
             ports.holder,

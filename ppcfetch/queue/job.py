@@ -77,7 +77,6 @@ class Job:
     checkpoint: Mapping[str, Any] = field(hash=False)
     """Where to resume, as JSON that only the job's kind reads."""
     error: str | None = None
-    """The last reported error."""
     wait_reason: WaitReason | None = None
     """The code of that error, if it has one."""
 

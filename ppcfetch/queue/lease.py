@@ -50,7 +50,6 @@ class Delivery:
     pool: Pool
     token: DeliveryToken
     job_id: int | None
-    """None when the message cannot be read."""
     version: int | None = 1
     """The version of the message format; None when the message is malformed."""
     raw: bytes = b""
@@ -136,7 +135,6 @@ class LeaseLimits:
     lease: timedelta
     """The lease period: how long a lease stays valid without a heartbeat."""
     renew: timedelta
-    """The time between two heartbeats."""
     stall: timedelta
     """How long a handler may work without storing anything."""
     max_starts: int

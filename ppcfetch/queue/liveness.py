@@ -21,7 +21,6 @@ class StartupScan:
 
     leases: frozenset[SessionlessLease]
     ended_at: float
-    """The time on the monotonic clock when both servers had answered."""
 
 
 class SignsOfLife(Protocol):

@@ -89,11 +89,8 @@ class WorkerPorts:
     # The application's tasks in the sweep, a periodic round of maintenance that one worker at a
     # time performs; see `ppcfetch.queue.sweep`.
     schedule: SweepTask = nothing_scheduled
-    """Starts the checks of domains that are due."""
     queue_messages: SweepTask = nothing_scheduled
-    """Queues the notifications that are due."""
     update_alerts: SweepTask = nothing_scheduled
-    """Updates the brand alerts."""
     judge_wordings: SweepTask = nothing_scheduled
     """Does the work that follows finished checks, such as finding changed offers in ad texts."""
     idle_tasks: Callable[[], Collection[str]] = lambda: ()

@@ -27,7 +27,6 @@ class RemainingCost:
 
     price: CheckPrice
     searches_left: int
-    """The searches left before the check reaches its ceiling."""
     is_asking: bool
     """Whether the check has stopped and needs agreement to continue."""
     can_take_over: bool

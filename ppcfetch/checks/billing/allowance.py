@@ -42,7 +42,6 @@ PAYER_LIMITS: Mapping[WaitReason, str] = {
 }
 """The message for each limit of a job's paying user. Another user may take over a blocked job."""
 PAYER_LIMIT_CODES = [str(limit) for limit in PAYER_LIMITS]
-"""Those limits as stored in `jobs.wait_reason`."""
 
 
 @dataclass(frozen=True, slots=True)

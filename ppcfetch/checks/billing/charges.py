@@ -46,7 +46,6 @@ def charges_sql(user_id: int | Template, per_day: int | None) -> Template:
 
 
 def _billed_charges_sql(user_id: int | Template) -> Template:
-    """Return a query of a user's charges at a provider, and of jobs that have more to charge."""
     billed_searches = t"""
         SELECT sent_at AS charged_at, false AS is_active, searches AS pages, false AS reserves_page
         FROM spending

@@ -43,7 +43,6 @@ class DomainSize:
     high_water_mark: datetime | None = None
     expected_ads: int = 0
     most_ads_read: int = 0
-    """The most ads that any complete check has read."""
     short_check_pages: int = 1
 
     # What they have left open.
@@ -64,7 +63,6 @@ class DomainSize:
     partly_read_running_ads: int | None = None
     """The running ads of a partly read domain, if a stopped check has read all of them."""
     partly_read_mark: datetime | None = None
-    """The high-water mark of a partly read domain's stopped checks."""
 
     @property
     def is_unknown(self) -> bool:
@@ -90,7 +88,8 @@ class DomainSize:
 
     def plan_check(self, depth: CheckDepth) -> tuple[CheckKind, datetime | None]:
         """Return whether the next check is full or short, and how far back a short one reads."""
-        is_full_ruled_out = depth.avoids_full_checks
+        # To save searches, a caller may pass a depth that `without_full_checks` has made.
+        is_full_ruled_out = depth == depth.without_full_checks
         if self.missing_ads_since and is_full_ruled_out:
             return CheckKind.SHORT, self.missing_ads_since  # Look for the missing ads again.
         if depth.settles_size and self._is_time_to_test_cut and not is_full_ruled_out:

@@ -25,8 +25,8 @@ from ppcfetch.archive.pace import RATE_LIMITED_PREFIX, PaceLimits
 from ppcfetch.archive.postgres.quota import count_searches, read_quota
 from ppcfetch.checks.billing.allowance import PAYER_LIMITS, read_allowance
 from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason
+from ppcfetch.checks.permits.front_jobs import ceiling_of_job, is_automatic, urgency_of_job
 from ppcfetch.checks.permits.hourly_limit import read_hourly_usage
-from ppcfetch.checks.permits.job_requests import ceiling_of_job, is_automatic, urgency_of_job
 from ppcfetch.checks.permits.rule import Urgency, user_of
 from ppcfetch.errors import (
     AgreementNeeded,
@@ -146,7 +146,6 @@ class Meter:
         return charge
 
     def _require_allowance(self, connection: Connection, charge: _Charge, searches: int) -> None:
-        """Raise AllowanceUsed unless the payer's own limits allow these searches."""
         quota = read_quota(connection)
         if quota is None:
             return

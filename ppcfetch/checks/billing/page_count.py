@@ -82,7 +82,6 @@ def revise_length(size: DomainSize, check: Check) -> Length:
 
 
 def _fits_usual_length(check: Check, usual_pages: int) -> bool:
-    """Return whether a short check can still be expected to end after `usual_pages`."""
     if check.has_stopped and check.pages:
         # `usual_pages` is computed from the stored ads, including those that this check has stored.
         # So a stopped check always seems to have about one page left, which proves nothing.

@@ -39,16 +39,12 @@ from ppcfetch.infrastructure.database.sql import run_sql
 
 @dataclass(frozen=True, slots=True)
 class Extension:
-    """How much more a stopped check may read when it is continued."""
+    """How much more a stopped check may read when it is continued. None sets no limit."""
 
     searches: int | None = None
     """The limit that applies if a provider bills the requests."""
     pages: int | None = None
     """The limit that applies if requests are free."""
-
-
-_NO_OWN_LIMIT = Extension()
-"""The check may go on, and the request sets no limit for it."""
 
 
 def bill_start(
@@ -84,7 +80,6 @@ def bill_joining(
 def _join_billed(
     connection: Connection, quota: Quota, request: CheckRequest, check: Check, *, has_joined: bool
 ) -> bool:
-    """Like `bill_joining`, for a check whose searches are billed."""
     cost = read_remaining_cost(
         connection, quota, check, user_id=request.asked_by, per_day=request.limits.pages_per_day
     )
@@ -137,6 +132,7 @@ def grant_extension(
 ) -> Extension | None:
     """Return how much more a stopped check may read; None if the request does not agree to pay.
 
+    An empty `Extension()` lets the check go on without a limit of its own.
     Raises: BudgetUsed, TooManyActive.
     """
     quota = read_quota(connection)
@@ -159,10 +155,10 @@ def _extension_in_pages(connection: Connection, request: CheckRequest, stopped: 
     if stopped.reason is CheckReason.PERSON and stopped.asked_by == user_id:
         # However long it gets, a check that the user has started counts as at most a quarter of
         # their allowance; see `charges`.
-        return _NO_OWN_LIMIT
+        return Extension()
     pages_left = checks_left(connection, user_id, per_day)  # It counts checks of one page.
     if pages_left is None:
-        return _NO_OWN_LIMIT
+        return Extension()
     return Extension(pages=max(pages_left, 1))
 
 
@@ -172,7 +168,7 @@ def _extension_in_searches(
     user_id, per_day = request.asked_by, request.limits.pages_per_day
     cost = read_remaining_cost(connection, quota, stopped, user_id=user_id, per_day=per_day)
     if cost is None:  # The check's job has been deleted.
-        return _NO_OWN_LIMIT
+        return Extension()
     if cost.allowance == 0:
         raise _allowance_error(connection, request, 0)
     accepted_ceiling = request.accepted_ceiling or cost.price.ceiling

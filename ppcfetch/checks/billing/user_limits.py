@@ -169,7 +169,6 @@ def limit_reached(
 
 
 def _count_active_checks(connection: Connection, user_id: int) -> int:
-    """Count the active checks that use up one of a user's slots for concurrent checks."""
     has_started = t"(asked_by = {user_id} AND reason = 'person')"
     is_payer = t"payer = {str(user_id)}"
     # A promotion before `asked_at` means that a watcher has taken the check over since.
@@ -200,7 +199,6 @@ def _count_active_checks(connection: Connection, user_id: int) -> int:
 
 
 def _recent_charges_sql(user_id: int, per_day: int | None) -> Template:
-    """Return a query of the time and pages of each charge of the last day."""
     return t"""
         SELECT charged_at, pages FROM ({charges_sql(user_id, per_day)}) charges
         WHERE {_IS_RECENT_CHARGE}

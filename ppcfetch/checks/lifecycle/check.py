@@ -22,7 +22,6 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.queue.job import JobState
 
 CHECK_JOB = "walk"
-"""The job kind that performs a check."""
 
 REREAD_TOP_AFTER = timedelta(hours=1)
 """After a longer interruption, many ads have moved to the top, and a cursor may have expired."""
@@ -123,9 +122,7 @@ class CheckDepth:
     """The settings that decide how far back a check reads."""
 
     full: bool = False
-    """Whether to force a full check."""
     full_every: timedelta = timedelta(days=30)
-    """A full check is due once the last one is this old."""
     overlap: timedelta = timedelta(days=1)
     """How far a short check reads beyond the high-water mark."""
     settles_size: bool = False
@@ -138,11 +135,6 @@ class CheckDepth:
     def without_full_checks(self) -> CheckDepth:
         """A copy that chooses a short check wherever possible, even after a suspected takedown."""
         return replace(self, full=False, full_every=timedelta.max)
-
-    @property
-    def avoids_full_checks(self) -> bool:
-        """Whether this depth comes from `without_full_checks`, to save searches."""
-        return not self.full and self.full_every == timedelta.max
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,7 +181,6 @@ class Check:
     as_of: datetime | None = None
     """The time that the result describes, if the check was delayed; see `checked_at`."""
     has_recent_gap: bool = False
-    """Whether the check may have missed running ads."""
     is_doubted: bool = False
     """Whether the check found a loss of ads, large or small, that a later check must confirm."""
 
@@ -225,7 +216,6 @@ class Check:
 
 
 IS_OUT_OF_ORDER = t"(NOT fetches.in_order AND (fetches.pages > 1 OR fetches.state <> 'done'))"
-"""`Check.is_out_of_order` in SQL."""
 
 
 def recently_stopped_sql(window: timedelta) -> Template:

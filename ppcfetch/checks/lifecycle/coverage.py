@@ -29,7 +29,6 @@ class Coverage:
     """Ads that were last shown before this time may be missing. None if nothing remains."""
     has_recent_gap: bool = False
     was_slow: bool = False
-    """Whether `as_of` is earlier than the check's end."""
 
     @property
     def broke_off(self) -> bool:

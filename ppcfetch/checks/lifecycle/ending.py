@@ -51,7 +51,6 @@ class EndedCheck:
     total_lower: int | None = None
     """The lower end of the number of ads that the archive has announced."""
     until: datetime | None = None
-    """How far back a short check reads."""
     coverage: Coverage
     is_by_user: bool = False
     """Whether a user has requested the check on the site or in the API."""
@@ -68,7 +67,6 @@ class EndedCheck:
     # Its domain, as stored before this ending.
     ads: int = 0
     checked_at: datetime | None = None
-    """The time of the last complete check."""
     partly_read_at: datetime | None = None
     """When a check last stopped at its ceiling; None unless the domain is partly read."""
     high_water_mark: datetime | None = None
@@ -77,7 +75,6 @@ class EndedCheck:
     broke_off_before: bool = False
     """Whether the listing of the previous check broke off."""
     last_full_check_id: int | None = None
-    """The ID of the last full check whose result was accepted."""
     doubted_for: timedelta | None = None
     """For how long checks have suspected a loss of ads; None if they do not."""
     doubted_from: datetime | None = None
@@ -191,7 +188,6 @@ def decide_ending(check: EndedCheck) -> Ending:
 
 
 def _ending_of_finished_job(check: EndedCheck) -> Ending:
-    """Decide whether to believe a check that has read as far as the archive let it."""
     # After the first break the check is partial, so that the next check reads the same pages again.
     # If the listing breaks off again, more checks will not help, so the check counts as complete.
     has_broken_off_before = check.broke_off_before or check.gaps.stays_short
@@ -209,7 +205,6 @@ def _ending_of_finished_job(check: EndedCheck) -> Ending:
 
 
 def _check_to_compare(check: EndedCheck) -> datetime | None:
-    """Return the time of the earlier check with which a complete check's events compare."""
     if check.shrinkage.lost:  # A takedown is dated by the previous check, which found it too.
         return check.checked_at
     # Go back to before any checks that may have missed running ads.

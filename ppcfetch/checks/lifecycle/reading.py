@@ -29,7 +29,6 @@ class ListingEnd(StrEnum):
     ABRUPT = "unsure"
     """A full page had no cursor, or a delayed page was empty. The listing may be whole or cut."""
     EMPTY_PAGE = "empty"
-    """A cursor led to an empty page that was not delayed."""
     FAULT = "fault"
     """The responses made no sense: cursors went in a circle, or most rows were unusable."""
 

@@ -42,7 +42,6 @@ class EarlierChecks:
     stored_until: datetime | None = None
     """They have stored all ads that were last shown before this time."""
     is_size_known: bool = False
-    """Whether they have shown how many ads the domain has."""
     missing_ads: int = 0
     """How many of their ads the current check has not found, although they should be listed."""
     found_a_day_ago: int | None = None

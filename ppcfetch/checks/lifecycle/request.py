@@ -80,7 +80,6 @@ class CheckRequest:
     asked_by: int | None = None
     """The ID of the requesting user; None if no user is behind the request, as in a command."""
     force: bool = False
-    """Whether to check the domain even if it is fresh."""
     limits: CheckLimits = field(default_factory=CheckLimits)
     trigger: Trigger = Trigger.PROGRAM
     read_all: ReadAll = ReadAll.IF_FREE

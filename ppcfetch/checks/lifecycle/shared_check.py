@@ -158,7 +158,6 @@ class SharedCheck:
         return self._payer_without_agreement(others.known_requesters())
 
     def _payer_without_agreement(self, candidates: list[str]) -> NewPayer | None:
-        """Choose among requesters that have accepted no cost; None if the payer stays the same."""
         if not candidates:
             return None
         if self.payer in _accounts_of(candidates):  # The payer still wants it, as for a list.

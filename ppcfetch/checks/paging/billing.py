@@ -38,9 +38,7 @@ class CheckHistory:
     found: int = 0
     """The ads that this check has found so far, each counted once."""
     now: datetime | None = None
-    """The database's time."""
     searches: int = 0
-    """The searches that the check's job has used."""
     max_searches: int | None = None
     """The job's ceiling, if it is not the default."""
 

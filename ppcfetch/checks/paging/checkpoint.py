@@ -49,7 +49,6 @@ class Checkpoint:
     lap_pages: int = 0
     """The number of pages stored in this pass."""
     read_at: datetime | None = None
-    """When the latest page arrived."""
 
     # What has happened so far.
     reading: Reading = Reading()  # noqa: RUF009 - it is frozen
@@ -63,7 +62,6 @@ class Checkpoint:
     restarted: bool = False
     """Whether a pass had to restart because its cursor was unusable."""
     ended: bool = False
-    """Whether the check reads no more pages."""
     restarts: int = 0
     """How often the check has restarted a pass because its cursor was rejected."""
     rejected_after: int = 0
@@ -114,13 +112,6 @@ class Checkpoint:
     def is_unsorted(self) -> bool:
         """Whether a page was out of order; stored as `dirty`."""
         return self.dirty
-
-    @property
-    def current_record(self) -> Reading:
-        """The record of the current pass."""
-        if self.is_first_pass:
-            return self.reading
-        return self.rereading
 
     @property
     def saw_all(self) -> bool:

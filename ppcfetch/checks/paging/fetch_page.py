@@ -151,7 +151,6 @@ def _postpone_if_widespread(permit: Permit, failure: ArchiveChanged, access: Arc
 
 
 def _call_with_metrics[T](request: Callable[[], T], clock: Clock) -> T:
-    """Return the response to a request, and record its outcome and duration as metrics."""
     started_at = clock.monotonic()
     try:
         response = request()

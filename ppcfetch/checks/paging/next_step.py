@@ -59,9 +59,7 @@ class PagingState:
     """The results of the domain's earlier checks; loaded only with a provider."""
     is_advertiser: bool = False
     had_ads: bool = False
-    """Whether earlier checks have found ads."""
     found: int = 0
-    """The ads found so far."""
     times: RequestTimes = RequestTimes()  # noqa: RUF009 - it is frozen
     searches_left: float = inf
     """How many more searches the check's ceiling allows, after the response has arrived."""
@@ -187,7 +185,6 @@ def _store_and_repeat(state: PagingState, page: ArchivePage) -> Store:
 
 
 def _after_empty_page(state: PagingState, page: ArchivePage) -> Step:
-    """Handle an empty page, which may mean the listing's end, a glitch or an expired cursor."""
     job, before = state.job, state.checkpoint
     # The first empty page may be a glitch, so retry before drawing any conclusion.
     if before.cursor is not None and not is_retrying(job):
@@ -212,7 +209,6 @@ def _after_empty_page(state: PagingState, page: ArchivePage) -> Step:
 
 
 def _should_retry_empty_top(state: PagingState) -> bool:
-    """Return whether an empty first page contradicts the known ads for the first time."""
     if state.provider or state.checkpoint.identifies:
         return False  # A provider's client has already retried the first page.
     if state.checkpoint.restarted:  # Any other wait reason refers to the discarded cursor.

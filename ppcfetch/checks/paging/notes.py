@@ -45,8 +45,7 @@ def note_page(
 def _record_of_pass(
     before: Checkpoint, after: Checkpoint, page: ArchivePage, times: RequestTimes
 ) -> Reading:
-    """Return the record of the current pass, after one more page."""
-    old_record = before.current_record
+    old_record = before.reading if before.is_first_pass else before.rereading
     is_first_page = before.lap_pages == 0
     if is_first_page:
         top_read_at = times.sent_at

@@ -40,7 +40,6 @@ class StoredPageData:
     names: Mapping[str, str | None] = field(default_factory=dict)
     """The names of the advertisers that are known in any domain, by ID."""
     in_domain: Collection[str] = ()
-    """The IDs of the advertisers that are known in this domain."""
 
 
 @dataclass(slots=True)
@@ -77,7 +76,6 @@ class PageChanges:
     found: int = 0
     """Ads that this check has not seen before."""
     new: int = 0
-    """Ads that were not stored before."""
     changed: int = 0
     """Stored ads whose `_compared_fields` have changed, each counted once per check."""
     formats: dict[AdFormat, int] = field(default_factory=lambda: defaultdict(int))
@@ -87,7 +85,6 @@ class PageChanges:
     """By advertiser, format and Pacific day; None stands for ads whose date is unknown."""
     advertisers: dict[str, AdvertiserChange] = field(default_factory=dict)
     new_advertisers: int = 0
-    """Advertisers that were not known in this domain."""
     names: dict[str, str | None] = field(default_factory=dict)
     """The names to store, by ID, for advertisers that are renamed or new to the whole database."""
 

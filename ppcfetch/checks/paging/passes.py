@@ -67,7 +67,9 @@ def checkpoint_after(
 
     is_limited_pass = after.is_held_up and not after.is_first_pass
     if is_limited_pass and not after.ended:
-        ad_count = _estimate_ad_count(after, page, found)
+        ad_count = found
+        if after.whole and page.total:  # Most ads may have moved to the top before they were found.
+            ad_count = max(found, page.total.middle)
         affordable_pages = min(_catch_up_pages_left(total_pages, ad_count), searches_left)
         is_worthwhile = after.reading.may_lack_running_ads and not after.is_unsorted
         is_in_reach = _estimate_pages_left(after, page) <= affordable_pages
@@ -78,13 +80,6 @@ def checkpoint_after(
     if _needs_another_pass(after):
         return _start_next_pass(after)
     return after
-
-
-def _estimate_ad_count(after: Checkpoint, page: ArchivePage, found: int) -> int:
-    reads_whole_listing = after.whole
-    if reads_whole_listing and page.total:  # Most ads may have moved up before they were found.
-        return max(found, page.total.middle)
-    return found
 
 
 def _advance_within_pass(
@@ -176,7 +171,6 @@ def _estimate_pages_left(after: Checkpoint, page: ArchivePage) -> float:
 
 
 def _catch_up_pages_left(total_pages: int, ad_count: int) -> int:
-    """Return how many more pages a limited pass may read, after `total_pages`."""
     filled_pages = ceil(ad_count / PAGE_SIZE)
     extra_pages = min(max(_CATCH_UP_PAGES, filled_pages // 10), ceil(filled_pages / 2))
     return filled_pages + extra_pages - total_pages
@@ -226,7 +220,6 @@ def _may_skip_top(after: Checkpoint) -> bool:
 
 
 def _start_next_pass(after: Checkpoint) -> Checkpoint:
-    """Return the start of a pass that reads back to where the finished pass began."""
     # If the top is reread although the check wanted to save that cost, the pass is limited too.
     is_limited = after.is_held_up or _may_skip_top(after)
     return Checkpoint(

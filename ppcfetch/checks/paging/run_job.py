@@ -64,9 +64,7 @@ class Progress:
     """What one stored page changed."""
 
     job: Job
-    """The job's state after this page."""
     new: int
-    """Ads of this page that were not stored before."""
     changed: int
     found: int
     """Ads that the check has found so far, each counted once."""
@@ -138,7 +136,9 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
 
     while True:
         job = run.lease.job
-        state = _state_before_request(job, task, checkpoint, history=history, provider=provider)
+        state = PagingState(job, checkpoint, is_advertiser=bool(task.domain.advertiser_id))
+        if provider:
+            state = replace(state, provider=provider.name, history=history)
         is_first_request = not (history.was_checked or history.had_ads or job.pages)
         request = replace(query, repeats_if_empty=is_first_request)
 
@@ -170,24 +170,9 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
                 yield progress
 
 
-def _state_before_request(
-    job: Job,
-    task: CheckTask,
-    checkpoint: Checkpoint,
-    *,
-    history: CheckHistory,
-    provider: Provider | None,
-) -> PagingState:
-    state = PagingState(job, checkpoint, is_advertiser=bool(task.domain.advertiser_id))
-    if provider:
-        return replace(state, provider=provider.name, history=history)
-    return state
-
-
 def _state_after_response(
     state: PagingState, history: CheckHistory, provider: Provider | None, sent_at: datetime | None
 ) -> PagingState:
-    """Add the times and counts from a `history` that was read after the response arrived."""
     times = RequestTimes(sent_at, received_at=history.now)
     state = replace(state, had_ads=history.had_ads, found=history.found, times=times)
     if provider:
@@ -209,7 +194,6 @@ def _page_limit(task: CheckTask, first_check_limit: int | None, *, is_billed: bo
 def _resume_checkpoint(
     stored: Checkpoint, provider: Provider | None, history: CheckHistory
 ) -> Checkpoint:
-    """Adjust a stored checkpoint to what has changed since the job last ran."""
     if provider is None:  # After a change to a free source, skipping the top saves nothing.
         return replace(stored, leaves_top=False)
     if history.has_waited:  # The cursor may have expired.
@@ -283,7 +267,6 @@ def _is_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> bo
 
 
 def _enforce_page_limit(job: Job, checkpoint: Checkpoint, max_pages: int | None) -> None:
-    """Raise AgreementNeeded if the job has read `max_pages` and its first pass is unfinished."""
     has_more = (
         checkpoint.is_first_pass and checkpoint.cursor is not None and not checkpoint.is_repeat
     )

@@ -122,7 +122,6 @@ def _time_for(count: PermitCount, queue: PermitQueue, pace: Pace, token_time: fl
 
 
 def _add_provider_waits(forecast: Forecast, waits: RoomWaits, room: Room, need: Need) -> Forecast:
-    """Add a provider's response times, and the waits for its hourly limit and its plan."""
     # `waits` comes from a simulation, which stops early if the queue is long or the plan runs out.
     # For a search that it has not reached, assume that no job passes another.
     next_wait = waits.until_next_search

@@ -6,7 +6,7 @@ late start never causes a burst. If it is not the job's turn, the job frees its 
 permit queue. That wait counts neither as an attempt nor as running time. `Gate.wake_next` wakes the
 job when its turn has come, and `rule` puts the user's look-up first.
 
-Permits come from a token bucket in Redis. Each is taken in the name of a worker pool: the
+Permits come from token buckets in Redis. Each is taken in the name of a worker pool: the
 interactive pool may use all tokens, while the bulk pool must leave a reserve. Without Redis no job
 can be woken, so jobs wait in their threads.
 
@@ -153,7 +153,6 @@ class Gate:
     def _wake_front(
         self, queue: PermitQueue, free: Mapping[Pool, FreePermits], publisher: Publisher
     ) -> timedelta:
-        """Wake the jobs that can get the free permits, and return the delay until the next poll."""
         waiting_pools = set()
         for request in queue.requests:
             job = queue.jobs[request.job]
@@ -186,7 +185,6 @@ class Gate:
         free: Mapping[Pool, FreePermits],
         take_token: TakeToken,
     ) -> Permit | timedelta:
-        """Take a permit if the job is far enough ahead in the queue; else raise NoPermit."""
         contenders = _keep_jobs_that_fit(queue, job_id)
         # With plenty of free permits, ignore the jobs ahead of this one.
         if free[Pool.BULK].permits >= WAKE_BATCH_SIZE:
@@ -234,7 +232,6 @@ class Gate:
 
 
 def _has_searches_set_aside(queue: PermitQueue) -> bool:
-    """Return whether any job has been given a part of a provider's room."""
     if queue.room is None:
         return False
     searches_by_job = queue.room.set_aside(queue.needs.values())

@@ -25,7 +25,6 @@ from ppcfetch.infrastructure.database.sql import run_sql
 WINDOW = timedelta(hours=1, seconds=5)
 """How long a search counts. We record it before we send it, so the provider's hour ends later."""
 _DEFAULT_LIMIT = 50
-"""The hourly limit to assume if a provider does not report one."""
 _MAX_LOOK_UP_RESERVE = 40
 """Background work leaves a fifth of the limit to look-ups, but at most this many searches."""
 _MAX_FIRST_PAGE_RESERVE = 5

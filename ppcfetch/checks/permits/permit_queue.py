@@ -22,8 +22,13 @@ from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.postgres.request_count import requests_today
 from ppcfetch.checks.billing.page_count import read_lengths
 from ppcfetch.checks.lifecycle.check import CHECK_JOB
-from ppcfetch.checks.permits.front_jobs import FrontJob, read_front_jobs
-from ppcfetch.checks.permits.job_requests import ceiling_of_job, is_automatic, permit_requests
+from ppcfetch.checks.permits.front_jobs import (
+    FrontJob,
+    ceiling_of_job,
+    is_automatic,
+    permit_requests,
+    read_front_jobs,
+)
 from ppcfetch.checks.permits.room import Need, Room, read_room
 from ppcfetch.checks.permits.rule import PermitRequest, PermitTurns, Urgency
 from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
@@ -50,11 +55,9 @@ class PermitQueue:
     requests: Sequence[PermitRequest]
     """The requests of the jobs that could get a thread now, and fit the day's budget."""
     jobs: Mapping[int, FrontJob]
-    """All jobs that were read, by their IDs."""
     room: Room | None = None
     """The searches that a provider still allows. They may not suffice for all `requests`."""
     needs: Mapping[int, Need] = field(default_factory=dict)
-    """At a provider, the searches that each job needs, by its ID."""
 
     def order(self) -> Iterator[tuple[PermitRequest, Pool]]:
         """Yield each job's next request in order, with the pool whose tokens it may use."""
@@ -186,7 +189,6 @@ def _read_needs(
     quota: Quota,
     limits: PaceLimits,
 ) -> dict[int, Need]:
-    """Return how many searches each requesting job still needs at a provider, by its ID."""
     check_pages = read_lengths(connection, {request.job for request in requests})
     needs: dict[int, Need] = {}
     for request in sorted(requests, key=lambda request: request.urgency):

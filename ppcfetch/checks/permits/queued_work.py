@@ -14,8 +14,7 @@ from sqlalchemy import Connection
 from ppcfetch.archive.pace import PaceLimits
 from ppcfetch.checks.billing.page_count import read_lengths
 from ppcfetch.checks.lifecycle.check import CHECK_JOB
-from ppcfetch.checks.permits.front_jobs import FrontJob
-from ppcfetch.checks.permits.job_requests import ceiling_of_job
+from ppcfetch.checks.permits.front_jobs import FrontJob, ceiling_of_job
 from ppcfetch.checks.permits.permit_queue import PermitQueue
 from ppcfetch.checks.permits.rule import PermitRequest, Urgency, user_of
 from ppcfetch.infrastructure.database.sql import run_sql

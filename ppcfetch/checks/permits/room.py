@@ -102,7 +102,6 @@ class Room:
         return reserved
 
     def _rank(self, need: Need) -> tuple[int, bool, bool, int, int, int]:
-        """Return a sort key. The job with the lowest key is offered room first."""
         is_look_up = need.urgency is Urgency.LOOK_UP
         is_oversized_look_up = is_look_up and need.searches > self.free_for(need.urgency)
         searches_to_finish = need.searches if need.has_begun else 0

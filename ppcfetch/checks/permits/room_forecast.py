@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 
 from ppcfetch.archive.pace import PaceLimits
-from ppcfetch.checks.permits.job_requests import urgency_of_job
+from ppcfetch.checks.permits.front_jobs import urgency_of_job
 from ppcfetch.checks.permits.permit_queue import PermitQueue
 from ppcfetch.checks.permits.queued_work import Work
 from ppcfetch.checks.permits.room import Need, Room
@@ -23,7 +23,6 @@ class RoomWaits:
     """How long a job waits for room. A wait is None if the forecast does not reach its end."""
 
     until_requester_sends: timedelta | None = None
-    """The wait until any job of the same requester sends a search."""
     until_next_search: timedelta | None = None
     until_last_search: timedelta | None = None
     searches: int = 0

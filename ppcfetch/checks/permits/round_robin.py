@@ -74,7 +74,8 @@ def _count_sibling_pages(target: Work, siblings: Sequence[Work], round_pages: in
         pages = _pages_in_queue_order(target, sibling, round_pages)
         if ends_while_overtaking and sibling.first_request.turn >= first_passed_turn:
             # C waits only for the first pages of A and B, and only if they are still unread.
-            if not sibling.first_request.opens_new_domain:
+            is_unread_new_domain = sibling.first_request.first_check_pages == 0
+            if not is_unread_new_domain:
                 continue
             pages = min(pages, 1)
         elif _overtakes(sibling, target):

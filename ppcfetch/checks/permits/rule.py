@@ -79,19 +79,9 @@ class PermitRequest:
     """For a background check of a new domain: 0 if this request is for its page 1, and 1 if it is
     for page 2. None for every other request, which neither overtakes nor is overtaken."""
 
-    @property
-    def is_new_domain(self) -> bool:
-        """Whether this is page 1 or 2 of a new domain, in the background."""
-        return self.first_check_pages is not None
-
-    @property
-    def opens_new_domain(self) -> bool:
-        """Whether this is page 1 of a new domain, in the background."""
-        return self.first_check_pages == 0
-
     def may_pass(self, ahead: PermitRequest) -> bool:
         """Return whether this is page 1 of a new domain that may overtake page 2 of `ahead`."""
-        if not self.opens_new_domain or not ahead.is_new_domain:
+        if self.first_check_pages != 0 or ahead.first_check_pages is None:
             return False
         positions_behind = self.turn - ahead.turn
         return self.requester == ahead.requester and 0 < positions_behind <= _MAX_OVERTAKE
@@ -112,7 +102,6 @@ class PermitTurns:
     firsts: dict[str, list[float]] = field(default_factory=dict)
     """By user, the times of the last few `Urgency.FIRST` permits."""
     since_background: int = 0
-    """The number of permits granted since the last background permit."""
     last: float = _NEVER
     """When the last permit was granted."""
     used_reserve: bool = False

@@ -13,7 +13,7 @@ from copy import deepcopy
 from dataclasses import dataclass, replace
 
 from ppcfetch.archive.pace import PaceLimits
-from ppcfetch.checks.permits.job_requests import permit_requests
+from ppcfetch.checks.permits.front_jobs import permit_requests
 from ppcfetch.checks.permits.permit_queue import PermitQueue
 from ppcfetch.checks.permits.queued_work import Work
 from ppcfetch.checks.permits.round_robin import count_background_permits
@@ -85,7 +85,8 @@ class Simulation:
         work = replace(work, pages_left=work.pages_left - 1, pages_read=work.pages_read + 1)
         # An urgent job loses priority as it reads on. A new domain may overtake other jobs only
         # with its first page. So both need their requests worked out again.
-        if work.is_urgent or work.first_request.is_new_domain:
+        is_new_domain = work.first_request.first_check_pages is not None
+        if work.is_urgent or is_new_domain:
             job = self._queue.jobs[job_id]
             work = replace(work, requests=permit_requests(job, self._limits, work.pages_read))
         self.unfinished[job_id] = work
@@ -95,7 +96,6 @@ class Simulation:
         return self._urgent_pages_left() != 0 and comparisons < _MAX_COMPARISONS
 
     def _urgent_pages_left(self) -> int:
-        """Return the pages that urgent jobs read before they end or become background work."""
         return sum(
             min(work.pages_left, self._limits.interactive_pages - work.pages_read)
             for work in self.unfinished.values()

@@ -30,7 +30,6 @@ JOB_COLUMNS = (
     "id, kind, pool, subject, state, fence, starts, attempts, pages, task, checkpoint, error,"
     " wait_reason"
 )
-"""The columns that `job_of` needs."""
 _COLUMNS = verbatim_sql(JOB_COLUMNS)
 _QUALIFIED_COLUMNS = verbatim_sql(", ".join(f"jobs.{name}" for name in JOB_COLUMNS.split(", ")))
 

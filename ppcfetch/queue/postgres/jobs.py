@@ -134,7 +134,6 @@ def _is_exhausted(result: Lease | LeaseRefusal) -> bool:
 
 
 def _renew_leases(connection: Connection, leases: Sequence[Lease]) -> frozenset[int]:
-    """Record a heartbeat, and return the IDs of the jobs that are still leased."""
     renew = t"""
         WITH requested AS (
             SELECT * FROM {_lease_table(leases)}
@@ -176,7 +175,6 @@ def _refund_starts(connection: Connection, leases: Sequence[Lease]) -> None:
 
 
 def _lease_table(leases: Sequence[Lease]) -> Template:
-    """Return the table `requested`, with the job ID and lease ID of each lease."""
     job_ids = [lease.job.id for lease in leases]
     lease_ids = [lease.lease_id for lease in leases]
     return t"""

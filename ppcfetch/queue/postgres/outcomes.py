@@ -96,7 +96,6 @@ class _RowChange(NamedTuple):
     """The new pool; None keeps the current pool."""
     delay: timedelta = timedelta(0)
     attempts: int = 0
-    """The number to add to the job's failed attempts."""
     error: str | None = None
     needs_admission: bool = False
     """Whether the job must wait for its turn again before it is published to the workers."""

@@ -25,7 +25,6 @@ class DeadLetter:
     id: str
     """The ID in the dead-letter stream; `message_id` is the ID of the original message."""
     job_id: int | None
-    """None if the message could not be read."""
     raw: bytes
     reason: str
     pool: Pool

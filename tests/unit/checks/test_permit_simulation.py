@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from ppcfetch.archive.pace import PaceLimits
-from ppcfetch.checks.permits.job_requests import permit_requests
+from ppcfetch.checks.permits.front_jobs import permit_requests
 from ppcfetch.checks.permits.permit_queue import PermitQueue
 from ppcfetch.checks.permits.queued_work import Work
 from ppcfetch.checks.permits.rule import PermitTurns

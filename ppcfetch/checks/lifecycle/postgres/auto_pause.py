@@ -82,7 +82,6 @@ class GuardedPauses(PostgresPauses):
         return self._automatic_pause(pool) or stored_pause
 
     def _read_origin_and_record_mismatch(self, connection: Connection) -> DataOrigin:
-        """Return the origin, after recording for the site that a mismatch has begun or ended."""
         origin = read_origin(connection)
         # A worker with the wrong source keeps recording it. Once that record is old, a worker with
         # the right source replaces it, so that the site stops showing the problem.

@@ -31,7 +31,6 @@ from ppcfetch.checks.lifecycle.check import (
 )
 from ppcfetch.checks.lifecycle.postgres.checks import POOLS, check_job
 from ppcfetch.checks.lifecycle.postgres.continuing import continue_for_watcher, stop_if_waiting
-from ppcfetch.checks.lifecycle.postgres.queue_position import move_jobs_ahead
 from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
 from ppcfetch.checks.lifecycle.postgres.shared_checks import (
     add_background_requester,
@@ -62,7 +61,6 @@ class BulkRequest:
     """The name under which the jobs are queued, such as `lists:7` or `import:3fa9`."""
     depth: CheckDepth = field(default_factory=CheckDepth)  # How far back the checks read.
     asked_by: int | None = None
-    """The ID of the requesting user."""
     pages_per_day: int | None = None
     """The user's daily allowance of archive pages; None for no limit."""
     is_paced: bool = False
@@ -78,7 +76,6 @@ class BulkRequest:
     ceilings: Mapping[DomainName, int] = field(default_factory=dict, hash=False)
     """The ceilings that the schedule has set for these domains, out of the user's budget."""
     newest_page_only: frozenset[DomainName] = frozenset()
-    """The domains whose checks stop after their first page."""
     rivals: frozenset[DomainName] = frozenset()
     """The domains marked as rivals in a list. They are queued after the list's client domains."""
     wanted: Template | None = field(default=None, compare=False)
@@ -110,7 +107,6 @@ class _Classified:
     fresh_count: int
     active_check_ids: list[int]
     unchecked: list[str]
-    """The names of the domains that are neither fresh nor being checked."""
 
 
 def wait_for_bulk_requests(engine: Engine) -> None:
@@ -230,7 +226,6 @@ def _keep_wanted(
 def _classify_and_join(
     connection: Connection, domains: Sequence[DomainName], options: BulkRequest
 ) -> _Classified:
-    """Classify the domains, and join their active checks, so that those go on if others leave."""
     before_locking = _classify(connection, domains, options)
     if not before_locking.active_check_ids:
         return before_locking
@@ -245,7 +240,6 @@ def _classify_and_join(
 def _classify(
     connection: Connection, domains: Sequence[DomainName], options: BulkRequest
 ) -> _Classified:
-    """Find out which domains have an active check, which are fresh, and which need a check."""
     names = [domain.name for domain in domains]
     is_recent = t"known.checked_at > clock_timestamp() - CAST({options.window} AS interval)"
     is_clock_error = t"known.checked_at {IN_THE_FUTURE}"
@@ -295,11 +289,61 @@ def _join_checks(connection: Connection, check_ids: Sequence[int], options: Bulk
     new_ids = _not_yet_joined(connection, check_ids, options)
     record_allowance(connection, new_ids, options.pages_per_day)
     add_background_requester(connection, new_ids, background_requester(options.requester))
-    move_jobs_ahead(connection, check_ids, options.requester)
+    _move_jobs_ahead(connection, check_ids, options.requester)
+
+
+def _move_jobs_ahead(connection: Connection, check_ids: Sequence[int], requester: str) -> None:
+    """Move each check's job to the end of `requester`'s queue, if fewer jobs are ahead there.
+
+    Each requester has a queue of jobs, in which `turn` is the position. Say Ada's list of three
+    domains joins a check that is number 9,000 in the queue of an import. That job moves to Ada's
+    queue, so that she need not wait for the import.
+    """
+    move_jobs = t"""
+        WITH own_queue AS MATERIALIZED (
+            -- The end of the requester's queue.
+            SELECT next_turn('bulk', {requester}, 0) AS first_free_turn, count(*) AS length
+            FROM jobs
+            WHERE pool = 'bulk' AND requester = {requester} AND state IN ('queued', 'running')
+        ), shared_jobs AS MATERIALIZED (
+            -- The jobs of the given checks that wait in other queues.
+            SELECT jobs.id, requester, turn
+            FROM fetches
+            JOIN jobs ON jobs.id = fetches.job_id
+            WHERE fetches.id = ANY(CAST({check_ids} AS bigint[])) AND pool = 'bulk'
+                AND jobs.state = 'queued' AND requester <> {requester}
+        ), other_queues AS MATERIALIZED (
+            -- The front of each such queue is computed once, because that may need a full scan.
+            SELECT requester, (
+                SELECT min(turn) FROM jobs
+                WHERE pool = 'bulk' AND requester = shared_jobs.requester
+                    AND state IN ('queued', 'running')
+            ) AS first_turn
+            FROM shared_jobs
+            GROUP BY requester
+        ), positions AS MATERIALIZED (
+            -- How many jobs are ahead of each shared job now, and how many may move before it.
+            SELECT id,
+                turn - first_turn AS jobs_ahead_now,
+                row_number() OVER (ORDER BY id) - 1 AS shared_jobs_ahead
+            FROM shared_jobs
+            JOIN other_queues USING (requester)
+        ), gaining_jobs AS (
+            -- The jobs that would be nearer to the front in the requester's queue.
+            SELECT jobs.id, own_queue.first_free_turn + shared_jobs_ahead AS new_turn
+            FROM own_queue, positions JOIN jobs USING (id)
+            WHERE jobs_ahead_now > own_queue.length + shared_jobs_ahead
+                AND state = 'queued' AND pool = 'bulk'
+            FOR UPDATE OF jobs SKIP LOCKED
+        )
+        UPDATE jobs SET requester = {requester}, turn = gaining_jobs.new_turn
+        FROM gaining_jobs
+        WHERE jobs.id = gaining_jobs.id
+    """
+    run_sql(connection, move_jobs)
 
 
 def _create_checks(connection: Connection, domains: Sequence[str], options: BulkRequest) -> int:
-    """Insert the domains, their checks and their jobs; return the number of checks created."""
     _add_domains(connection, domains)
     sizes = read_sizes(connection, domains)
     prices = {}

@@ -63,7 +63,6 @@ class DomainHistory:
     """Whether a listing has ended too early, and none has been whole since."""
     found_a_day_ago: int | None
     doubted_for: timedelta | None
-    """For how long checks have suspected a loss of ads; None if they do not."""
     total: TotalRange | None
     """The number of ads that the archive announced to the last check that suspected no loss."""
     total_age: timedelta

@@ -8,7 +8,6 @@ the previous check met the same trouble. This module collects all that in an `En
 
 from collections.abc import Collection
 from dataclasses import replace
-from datetime import datetime
 from typing import Any
 
 import msgspec
@@ -91,7 +90,6 @@ def lock_ended_checks(raw: RawConnection, job_ids: Collection[int]) -> list[Ende
 
 
 def _read_ended_check(raw: RawConnection, row: Any) -> EndedCheck:
-    """Return the facts about a check in a row of `_LOCK_CHECKS`, except for any loss of ads."""
     history = read_domain_history(
         raw, row.domain, row.id, now=row.now, has_complete_check=row.checked_at is not None
     )
@@ -129,7 +127,6 @@ def _read_ended_check(raw: RawConnection, row: Any) -> EndedCheck:
 
 
 def _find_loss(raw: RawConnection, check: EndedCheck) -> Shrinkage:
-    """Return whether a check suspects or confirms that ads have vanished from the archive."""
     takedown = detect_takedown(raw, check)
     if takedown.is_doubted or check.may_confirm_loss:
         return takedown
@@ -139,7 +136,6 @@ def _find_loss(raw: RawConnection, check: EndedCheck) -> Shrinkage:
 
 
 def _read_coverage(raw: RawConnection, row: Any, found_a_day_ago: int | None) -> Coverage:
-    """Return which part of the archive's listing the check in a row of `_LOCK_CHECKS` has read."""
     reading = msgspec.convert(row.reading or {}, Reading)
     if row.job_state == JobState.DONE and reading.end is ListingEnd.UNFINISHED:
         # A job that ends without a page, as that of an unknown advertiser does, has read all.
@@ -148,13 +144,20 @@ def _read_coverage(raw: RawConnection, row: Any, found_a_day_ago: int | None) ->
             end = ListingEnd.LAST_PAGE
         reading = msgspec.structs.replace(reading, end=end)
 
+    # Find the last-shown time before which earlier checks have stored all ads.
+    stored_until = row.high_water_mark
+    if stored_until is None:  # A suspected loss clears the mark, and records its own time.
+        stored_until = row.missing_ads_since
+    if stored_until is None and row.checked_at is not None:
+        stored_until = row.until  # The time back to which this check had to read, if it is short.
+
     missing_ads = 0
     may_be_cut = reading.end in {ListingEnd.ABRUPT, ListingEnd.EMPTY_PAGE}
     if may_be_cut:
         missing_ads = count_missing_ads(raw, row.domain, row.id, row.last_full_check_id)
 
     earlier = EarlierChecks(
-        stored_until=_stored_until(row),
+        stored_until=stored_until,
         is_size_known=_is_size_known(row),
         missing_ads=missing_ads,
         found_a_day_ago=found_a_day_ago,
@@ -162,18 +165,7 @@ def _read_coverage(raw: RawConnection, row: Any, found_a_day_ago: int | None) ->
     return assess(reading, now=row.now, found=row.found, total=_total_of(row), earlier=earlier)
 
 
-def _stored_until(row: Any) -> datetime | None:
-    """Return the last-shown time before which earlier checks have stored all ads, if any."""
-    stored_until: datetime | None = row.high_water_mark
-    if stored_until is None:  # A suspected loss clears the mark, and records its own time.
-        stored_until = row.missing_ads_since
-    if stored_until is None and row.checked_at is not None:
-        stored_until = row.until  # The time back to which this check had to read, if it is short.
-    return stored_until
-
-
 def _is_size_known(row: Any) -> bool:
-    """Return whether earlier checks have shown how many ads the domain has."""
     if row.may_be_cut_since is not None:
         # The first listing may have been cut by a fault, which is unlikely to last for a day.
         return bool(row.now - row.may_be_cut_since >= CONFIRM_LOSS_AFTER)

@@ -149,7 +149,6 @@ def store_endings(
 
 
 def _ending_row(raw: RawConnection, check: EndedCheck, ending: Ending) -> dict[str, object]:
-    """Return a check's row for the parameter `endings` of `_END_CHECKS`."""
     coverage, gaps, shrinkage = check.coverage, check.gaps_afterwards, check.shrinkage
 
     as_of = None

@@ -144,7 +144,6 @@ def leave_checks(
 def _requesters_that_cannot_pay(
     connection: Connection, check: SharedCheck, leaving: Collection[str]
 ) -> list[str]:
-    """Return those who leave, and those who stay but cannot take over the cost."""
     ruled_out = [*leaving, *check.schedules_that_cannot_pay()]
     out_of_pages = unable_to_take_over(connection, check, ruled_out)
     return ruled_out + out_of_pages
@@ -164,7 +163,6 @@ def _limit_to_newest_page(connection: Connection, job_id: int) -> None:
 
 
 def _store_wanted_by(connection: Connection, by_job: Mapping[int, Sequence[str]]) -> None:
-    """Replace the background requesters of each job, given by its ID."""
     if not by_job:
         return
     # The mapping is sent as one JSON object, in which each job looks up its own ID.
@@ -224,17 +222,13 @@ def _queued_by(row: Row[Any]) -> str | None:
 def _background_requesters(row: Row[Any]) -> tuple[str, ...]:
     if row.wanted_by is not None:
         return tuple(row.wanted_by)
-    return _implied_requesters(row)
 
-
-def _implied_requesters(row: Row[Any]) -> tuple[str, ...]:
-    """Return the background requesters of a job without `wanted_by`, as far as they are known."""
     requesters = []
     queued_by = _queued_by(row)
     if queued_by:
         requesters.append(queued_by)
 
-    # The check's row says at most that others have joined, but not who.
+    # Without `wanted_by`, the check's row says at most that others have joined, but not who.
     if queued_by == IMPORT:
         # `also_wanted` may come from a repeated import, which is the same requester.
         has_others = row.is_promoted_by_command

@@ -45,14 +45,8 @@ from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.postgres.kinds import SAVE_STEP, SELECT_SAVED_STEP, step_parameters
 from ppcfetch.verdicts.store import MARKED_OTHER
 
-
-class _Counts(NamedTuple):
-    """The counts of `Progress`."""
-
-    new: int
-    changed: int
-    found: int
-    barren: int
+type _Counts = tuple[int, int, int, int]
+"""`new`, `changed`, `found` and `barren` of `Progress`."""
 
 
 class _NewsThresholds(NamedTuple):
@@ -108,7 +102,7 @@ class PostgresPages:
                 if checkpoint.ended:
                     close_checks(connection, [lease.job.id], saw_all=checkpoint.saw_all)
                     self._after_last_page(connection, domain)
-            counts = _Counts(changes.new, changes.changed, check.found, check.barren)
+            counts = changes.new, changes.changed, check.found, check.barren
             return _progress(lease, checkpoint, counts)
 
 
@@ -138,7 +132,6 @@ def _lock_and_read(
 
 
 def _lock_domain(raw: RawConnection, task: CheckTask) -> Cursor:
-    """Lock the domain, and select one row with the thresholds that `_pending_ads` applies."""
     domain = task.domain.name
     # How long before the last check a new ad can have been first shown, plus a day for rounding.
     first_check_days = RECENT_PERIOD.days + 1
@@ -170,7 +163,6 @@ def _lock_domain(raw: RawConnection, task: CheckTask) -> Cursor:
 
 
 def _select_ads(raw: RawConnection, domain: str, ads: Sequence[Ad]) -> Cursor:
-    """Select those of a page's ads that are already stored."""
     keys = [{"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id} for ad in ads]
     select_ads = t"""
         SELECT stored.*
@@ -186,7 +178,6 @@ def _select_ads(raw: RawConnection, domain: str, ads: Sequence[Ad]) -> Cursor:
 
 
 def _select_advertisers(raw: RawConnection, domain: str, ads: Sequence[Ad]) -> Cursor:
-    """Select those of a page's advertisers that are already known, in any domain."""
     advertiser_ids = {ad.advertiser_id for ad in ads}
     keys = [{"advertiser_id": advertiser_id} for advertiser_id in advertiser_ids]
     select_advertisers = t"""
@@ -222,7 +213,7 @@ def _read_logged_counts(raw: RawConnection, lease: Lease, step: dict[str, Any]) 
         row = send(raw, select_logged_page).fetchone()
     if row is None:
         raise LeaseLost(f"job {job.id} has been leased again or cancelled")
-    return _Counts(row.new, row.changed, row.found, row.barren)
+    return row.new, row.changed, row.found, row.barren
 
 
 def _insert_resumed_ads(
