@@ -213,7 +213,6 @@ def _may_be_prose(word: str) -> bool:
 
 
 def _trim(word: str) -> str:
-    """Return a word without bullets, labels and punctuation around it."""
     word = word[:MAX_LINK_LENGTH]
     if ":" in word or "=" in word:
         word = _LABEL_PATTERN.sub("", word)

@@ -190,7 +190,6 @@ class DomainList:
         return notes
 
     def _scan_lines(self) -> Candidates:
-        """Scan free text, which counts as a single column and may have a header."""
         header_line, names = self._source.heading or (0, ())
         header_keys = [header_key(name) for name in names]
         for name in self._requested:
@@ -239,7 +238,6 @@ class DomainList:
                 yield ListEntry(line, candidate.domain, candidate.reason, candidate.is_rival)
 
     def _json_domains_except(self, imported: Collection[str]) -> list[str]:
-        """Return the domains that a JSON file has anywhere, apart from the imported ones."""
         # This is a second pass over the same file, so it gets a word limit of its own.
         scanner = TextScanner(self._max_words)
         scanned_texts = set()
@@ -253,7 +251,6 @@ class DomainList:
 
 
 def _describe_hidden_cells(table: InputTable, imported_indexes: Sequence[int]) -> Iterator[str]:
-    """Yield a note if imported domains come, or may come, from cells that are hidden."""
     if imported_indexes and not table.is_hiding_known:
         yield _(
             "Hidden rows and columns cannot be recognised in this file’s format, so they are"

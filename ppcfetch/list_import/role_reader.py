@@ -51,7 +51,6 @@ from ppcfetch.list_import.table import (
 )
 
 _EMPTY_FIELD_VALUES = frozenset("-–—/?")
-"""Placeholders that mean "none" in a filled-in form."""
 
 
 class RoleReader:
@@ -211,7 +210,6 @@ class RoleReader:
 
     @property
     def _inherited_role(self) -> Role | None:
-        """The role of a line that states none itself."""
         if self._section:
             return self._section.role
         return self._title_role
@@ -303,7 +301,6 @@ class RoleReader:
         return 1
 
     def _warn_if_role_ignored(self, place: str, text: str) -> None:
-        """Warn if an unused text mentions rivals, or mentions a client among rivals."""
         if mentions_rival(text):
             self.warnings.unclear_text(place, text)
         elif self._inherited_role is Role.RIVAL and role_in_text(text) is Role.CLIENT:

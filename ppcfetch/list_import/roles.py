@@ -27,7 +27,6 @@ class Role(StrEnum):
 
 
 _MAX_LENGTH = 200
-"""How many characters of a text are inspected."""
 _RIVAL_WORD = re.compile(
     r"""
     \brival(?:s|e[sn]?|is?)?\b

@@ -128,13 +128,7 @@ class TableScan:
             for index, cell in enumerate(cells):
                 tally.add(index, self._scanner.domains_in(cell))
             return
-        yield from self._scan_imported_row(line, cells, tally, is_title=is_title)
 
-    def _scan_imported_row(
-        self, line: int, cells: Sequence[str], tally: _ColumnTally, *, is_title: bool
-    ) -> Candidates:
-        """Yield the candidates of a row that is neither a heading nor a comment."""
-        text = " ".join(cells)
         if is_title and self._is_header_trusted():
             for domain in self._scanner.domains_in(text):
                 reason = _("{} stands above the header of the table.").format(domain.unicode)

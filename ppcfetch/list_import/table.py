@@ -15,7 +15,6 @@ import re
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
-from enum import IntEnum, auto
 from functools import cache, cached_property
 from typing import NamedTuple
 
@@ -49,7 +48,6 @@ MAX_TITLE_ROWS = 50
 """The header is sought among this many rows."""
 MAX_HEADER_WORDS = 4
 MAX_CELL_CHARS = 500
-"""How many characters of a cell are inspected."""
 MIN_REGULAR_FRACTION = 0.8
 """The fraction of rows that must have equal width for text without a known header to be a table."""
 
@@ -73,7 +71,6 @@ class Layout:
 
     header: Row | None
     domain_columns: Collection[int]
-    """The columns to read domains from."""
     has_domain_header: bool
     """Whether a header such as "Website" identified `domain_columns`."""
     is_regular: bool
@@ -83,7 +80,6 @@ class Layout:
     domain_row_count: int = 0
     """How many rows have a domain in a cell of its own."""
     role_column: int | None = None
-    """The column whose cells say client or rival."""
     yes_no_columns: Mapping[int, Role] = field(default_factory=dict, hash=False)
     """For each yes/no column such as "Competitor?": the role that a yes means."""
     columns_with_domains: Collection[int] = ()
@@ -179,13 +175,13 @@ class _HeaderScore(NamedTuple):
     has_exact_name: bool
 
 
-class _HeaderTier(IntEnum):
-    """How strongly a column's name suggests domains, the best first."""
+class _HeaderRank(NamedTuple):
+    """Sorts the best name first: "Website", "Company Website", "URL", "Link", "Company URL"."""
 
-    GOOD_NAME = auto()  # "Website"
-    HAS_GOOD_WORD = auto()  # "Company Website"
-    OTHER_NAME = auto()  # "URL"
-    HAS_OTHER_WORD = auto()  # "Company URL"
+    is_vague: bool
+    has_other_words: bool
+    position: int
+    """The position of the name, or of its best word, in `DOMAIN_HEADERS`."""
 
 
 def header_key(name: str) -> str:
@@ -280,7 +276,6 @@ def _domains_by_column(body: Sequence[_DataRow]) -> dict[int, list[_DomainCell]]
 def _find_header(
     rows: Sequence[Row], domain_cells: Sequence[_DomainCells], requested_keys: Collection[str]
 ) -> Row | None:
-    """Return the row with the best `_HeaderScore`, the earliest if several are equal."""
     last_domain_row = {}
     for index, domains in enumerate(domain_cells):
         for column in domains:
@@ -326,25 +321,18 @@ def _is_exact_name(name: str) -> bool:
     return header_key(name) in DOMAIN_HEADERS
 
 
-def _rank_headers(names: Sequence[str]) -> dict[int, tuple[_HeaderTier, int]]:
-    """Return a sort key for each column whose name suggests domains. The lowest is the best.
-
-    A key is a tier, and the position of the name or its best word in `DOMAIN_HEADERS`.
-    """
+def _rank_headers(names: Sequence[str]) -> dict[int, _HeaderRank]:
+    """Return the rank of each column whose name suggests domains."""
     ranks = {}
     for column, name in enumerate(names):
-        if _is_exact_name(name):
+        is_exact = _is_exact_name(name)
+        if is_exact:
             position = DOMAIN_HEADERS.index(header_key(name))
-            tier = _HeaderTier.OTHER_NAME
-            if position < _GOOD_HEADER_COUNT:
-                tier = _HeaderTier.GOOD_NAME
-            ranks[column] = (tier, position)
         elif positions := _known_word_positions(name):
             position = min(positions)
-            tier = _HeaderTier.HAS_OTHER_WORD
-            if position < _GOOD_HEADER_COUNT:
-                tier = _HeaderTier.HAS_GOOD_WORD
-            ranks[column] = (tier, position)
+        else:
+            continue
+        ranks[column] = _HeaderRank(position >= _GOOD_HEADER_COUNT, not is_exact, position)
     return ranks
 
 
@@ -385,8 +373,9 @@ def _choose_domain_columns(
     # A hidden "Old site" must not beat the visible "Client" and "Competitor 1" by its header.
     hidden_count = max((len(domains[column]) for column in candidates & set(hidden)), default=0)
     for column in likely_sites.difference(hidden):
-        has_other_urls = _header_has_word(keys, column, _OTHER_URL_WORDS)
-        if not has_other_urls and _can_replace_hidden(domains[column], hidden_count):
+        lone_count = sum(cell.is_alone for cell in domains[column])
+        can_replace_hidden = lone_count > 0 and lone_count >= hidden_count / 2
+        if can_replace_hidden and not _header_has_word(keys, column, _OTHER_URL_WORDS):
             candidates = candidates.difference(hidden)
             break
 
@@ -407,12 +396,6 @@ def _choose_domain_columns(
     guessed = likely_sites or mostly_domains or candidates
     visible = guessed.difference(hidden)
     return visible or guessed, False
-
-
-def _can_replace_hidden(cells: Sequence[_DomainCell], hidden_count: int) -> bool:
-    """Return whether a visible column has at least half as many domains as a hidden one."""
-    lone_count = sum(cell.is_alone for cell in cells)
-    return lone_count > 0 and lone_count >= hidden_count / 2
 
 
 def _count_filled_cells(body: Sequence[_DataRow]) -> Counter[int]:
@@ -437,7 +420,6 @@ def _are_profiles(cells: Sequence[_DomainCell]) -> bool:
 
 
 def _texts_without_domains(body: Sequence[_DataRow]) -> Mapping[int, Sequence[str]]:
-    """Return the filled cells that have no domain, by column. These may state roles."""
     texts: dict[int, list[str]] = {}
     for row in body:
         for column, text in enumerate(row.cells):

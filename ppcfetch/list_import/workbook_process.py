@@ -237,14 +237,12 @@ def _hidden_columns(columns: range) -> _Area:
 
 
 def _hidden_column_indexes(rows: _Rows, areas: list[_Area]) -> list[int]:
-    """Return the indexes of the hidden columns, up to the width of the widest row."""
     width = max(map(len, rows.values()), default=0)
     hidden = [area.columns for area in areas if area.kind is _Kind.HIDDEN_COLUMNS]
     return [column for column in range(width) if any(column in span for span in hidden)]
 
 
 def _hidden_lines(rows: _Rows, areas: list[_Area]) -> list[int]:
-    """Return the numbers of the rows that are hidden and not empty."""
     lines = sorted(rows)
     hidden = (area for area in areas if area.kind is _Kind.HIDDEN_ROWS)
     return sorted({line for area in hidden for line in _lines_within(lines, area.lines)})
@@ -384,7 +382,6 @@ class _XmlSheet:
 
     areas: list[_Area] = field(default_factory=list)
     runs: list[tuple[range, list[str]]] = field(default_factory=list)
-    """The lines and cells of each run of equal rows."""
     next_line: int = 1
     next_column: int = 0
 
@@ -451,7 +448,6 @@ def _xml_cell_areas(
 
 
 def _formula_url(formula: str | None) -> str:
-    """Return the literal web URL in a `HYPERLINK` formula, or an empty string."""
     match = _HYPERLINK_PATTERN.search(formula or "")
     if match and _WEB_URL_PATTERN.match(match[1]):
         return match[1]

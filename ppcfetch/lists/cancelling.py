@@ -121,7 +121,6 @@ def cancel_orphans(
 def _read_user_checks(
     connection: Connection, user_id: int, requesters: Sequence[str], domains: Sequence[str] | None
 ) -> Sequence[int]:
-    """Return the active checks that the user started, or that one of `requesters` has requested."""
     user_checks = t"""
         SELECT id FROM fetches
         WHERE state = 'active'
@@ -143,7 +142,6 @@ def _read_user_checks(
 def _read_unwatched(
     connection: Connection, check_ids: Sequence[int], user_id: int, *, is_leaving: bool
 ) -> Sequence[Row[Any]]:
-    """Return the checks whose domains the user no longer watches, and whether each `is_listed`."""
     is_watched = t"""EXISTS (
         SELECT FROM ({wanted_domains_sql(user_id)}) watched WHERE watched.domain = fetches.domain
     )"""

@@ -70,7 +70,6 @@ def _verdict_key(row: ListedDomain) -> int | None:
 
 
 def _unreviewed_key(row: ListedDomain) -> tuple[int | None, ...] | None:
-    """Sort by the number of advertisers to review, then by new ads, then by active ads."""
     if row.checked_at is None:
         return None
     return row.to_decide, row.new, row.active

@@ -34,9 +34,7 @@ from ppcfetch.lists.team import is_member, keeping_team_verdicts, revoke_team_ac
 from ppcfetch.lists.watching import is_watched_sql, unwatch_list, watch_list
 
 MAX_DOMAINS = 10_000
-"""A list can contain at most this many domains."""
 MAX_LISTS = 200
-"""A user can own at most this many lists."""
 MAX_SHOWN = 500
 """A user is shown at most this many lists, own and shared together."""
 MAX_NAME_LENGTH = 100
@@ -248,13 +246,21 @@ class Lists:
             may_open = is_member(connection, user_id, lock=True)
             if require_owner(connection, list_id, user_id).for_team == for_team:
                 return
+            if for_team and not may_open:
+                raise NotAllowedNow(_("Only colleagues and operators can open a list to the team."))
+            # `log_edit` logs only changes to team lists, so closing must be logged beforehand.
+            if not for_team:
+                log_edit(connection, list_id, user_id, "closed it to the team")
+            with (
+                refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
+                keeping_team_verdicts(connection, list_id),
+            ):
+                run_sql(connection, t"UPDATE lists SET for_team = {for_team} WHERE id = {list_id}")
+                if not for_team:
+                    revoke_team_access(connection, list_id)
             if for_team:
-                if not may_open:
-                    refusal = _("Only colleagues and operators can open a list to the team.")
-                    raise NotAllowedNow(refusal)
-                _open_to_team(connection, list_id, user_id, accepts_losses=accepts_losses)
+                log_edit(connection, list_id, user_id, "opened it to the team")
                 return
-            _close_to_team(connection, list_id, user_id, accepts_losses=accepts_losses)
             maybe_unwanted = _read_domains(connection, list_id)
         cancel_unwanted(self._writing, maybe_unwanted)
 
@@ -398,7 +404,6 @@ class Lists:
 
 
 def _clean_name(typed: str) -> str:
-    """Normalise the whitespace in a list's name, and validate its length. Raises: NotAllowedNow."""
     printable = "".join(char if char.isprintable() else " " for char in typed)
     name = " ".join(printable.split())
     if not name:
@@ -430,7 +435,6 @@ def format_domains(domains: Sequence[DomainName]) -> str:
 
 
 def _lists_sql(user_id: int) -> Template:
-    """Return a query with the fields of `UserDomainList` for each list that a user may see."""
     return t"""
         SELECT lists.id, lists.name, lists.user_id, lists.shared, lists.refresh_every,
             lists.created_at, counted.domains, counted.running, counted.rivals, lists.for_team,
@@ -461,30 +465,6 @@ def _count_own_lists(connection: Connection, user_id: int) -> int:
 
 def _read_domains(connection: Connection, list_id: int) -> Sequence[str]:
     return run_sql(connection, list_domains_sql(list_id)).scalars().all()
-
-
-def _open_to_team(
-    connection: Connection, list_id: int, user_id: int, *, accepts_losses: bool
-) -> None:
-    with (
-        refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
-        keeping_team_verdicts(connection, list_id),
-    ):
-        run_sql(connection, t"UPDATE lists SET for_team = true WHERE id = {list_id}")
-    log_edit(connection, list_id, user_id, "opened it to the team")
-
-
-def _close_to_team(
-    connection: Connection, list_id: int, user_id: int, *, accepts_losses: bool
-) -> None:
-    # `log_edit` logs only changes to team lists, so it has to come first.
-    log_edit(connection, list_id, user_id, "closed it to the team")
-    with (
-        refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
-        keeping_team_verdicts(connection, list_id),
-    ):
-        run_sql(connection, t"UPDATE lists SET for_team = false WHERE id = {list_id}")
-        revoke_team_access(connection, list_id)
 
 
 def _delete_non_editor_reports(connection: Connection, list_id: int) -> None:

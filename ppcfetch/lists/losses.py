@@ -263,7 +263,6 @@ def _read_account_dependents(
 
 
 def _describe_losses(lost: Counter[str]) -> list[str]:
-    """Return a sentence for each kind of thing that is lost, given how many are."""
     counts = lost.copy()
     # A link that has ended is missing under both of its kinds, but is mentioned only once.
     counts[_Kind.RIVALS_IN_LINK] = max(lost[_Kind.RIVALS_IN_LINK] - lost[_Kind.LINK], 0)

@@ -36,7 +36,6 @@ from ppcfetch.verdicts.rule import Verdict, effective_verdict
 from ppcfetch.verdicts.store import viewer_verdicts_sql
 
 MAX_NAMES = 20
-"""A row names at most this many unreviewed advertisers."""
 _COUNTRY_BATCH_SIZE = 500
 
 type _Summary = ListRowSummary | Row[Any]
@@ -74,9 +73,7 @@ class Standing(StrEnum):
     QUIET = "quiet"
     """It has ads, but none was shown in the 30 days before its last check."""
     NONE = "none"
-    """The archive has no ads."""
     FAILED = "failed"
-    """Its last check failed or was incomplete."""
     UNREAD = "unread"
     """No check has completed yet, or the last one may have missed all its active ads."""
 
@@ -109,7 +106,6 @@ class ListedDomain:
     advertiser_id: str | None = None
     """The advertiser to show: an active "somebody else" if any, else the most active one."""
     advertiser: str | None = None
-    """That advertiser's name."""
     active_advertiser_count: int = 0
     verdict: Verdict | None = None
     """The verdict on `advertiser_id`; None if it is not reviewed."""
@@ -133,7 +129,6 @@ class ListedDomain:
     running_ads: int | None = None
     """The number of ads shown within 3 days of the check."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
-    """How much of the domain's ads the checks have read."""
 
     @property
     def role(self) -> Role:

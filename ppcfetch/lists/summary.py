@@ -28,7 +28,6 @@ from ppcfetch.verdicts.store import AdvertiserKey
 IS_ACTIVE = t"""
 coalesce({archive_day_sql(t"advertiser.last_shown")} > {ACTIVE_AFTER}, false)
 """
-"""Whether `advertiser` has active ads."""
 
 ACTIVE_ADS = t"""(
     SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
@@ -59,7 +58,6 @@ class ListRowSummary:
 
     domain: str
     check_id: int | None
-    """The last complete check, or None if there is none."""
     active: int
     active_advertiser_count: int
     advertiser_id: str | None
@@ -70,7 +68,6 @@ class ListRowSummary:
     first_shown: datetime | None
     last_shown: datetime | None
     attempted_at: datetime | None = None
-    """When the last check ended, whatever its outcome."""
     new: int = 0
     """The number of ads first shown in the 7 days before the check."""
     own_account_ids: Sequence[str] = ()
@@ -122,7 +119,6 @@ def store_missing_summaries(engine: Engine) -> int:
 
 
 def _compute_summaries(connection: Connection, domains: Sequence[str]) -> Sequence[Row[Any]]:
-    """Return one row for each stored domain, with its counts and advertisers."""
     summaries = t"""
         SELECT asked.domain, domains.complete_fetch_id AS fetch_id, domains.attempted_at,
             counted.*,  -- `active`, `new` and `quiet`
@@ -149,7 +145,6 @@ def _compute_summaries(connection: Connection, domains: Sequence[str]) -> Sequen
 
 
 def _most_active_advertiser_sql(domain: Template) -> Template:
-    """Return a subquery for the ID of the advertiser with the most active ads, if there is any."""
     return t"""
         SELECT candidate.advertiser_id
         FROM (

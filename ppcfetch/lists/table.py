@@ -12,7 +12,7 @@ Each rule therefore exists in SQL and in Python. A test keeps the two equal.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from datetime import datetime, timedelta
 from string.templatelib import Template
 from typing import Any
@@ -37,7 +37,6 @@ from ppcfetch.news.grouping.ranking import WARNING_VERDICT
 from ppcfetch.verdicts.store import viewer_verdicts_sql
 
 LIST_PAGE_SIZE = 100
-"""The number of rows per page."""
 RATE_SAMPLE_PERIOD = timedelta(minutes=10)
 """The checks that ended within this time are used to estimate how long the others will take."""
 
@@ -73,7 +72,6 @@ class Totals:
     now: datetime | None
     """The database's time. It may be None if the list is empty."""
     tabs: Mapping[Tab, int]
-    """The number of rows under each tab."""
     unreviewed: int
     """Unreviewed advertisers, each counted once for every client domain that it advertises."""
     running: int
@@ -225,20 +223,9 @@ def _table_rows_sql(list_id: int, viewer: int) -> Template:
 
 
 def _totals_from_row(row: Row[*tuple[Any, ...]]) -> Totals:
-    return Totals(
-        now=row.now,
-        tabs=dict(zip(_TAB_FILTERS, row.tab_counts, strict=True)),
-        unreviewed=row.unreviewed,
-        running=row.running,
-        unread=row.unread,
-        outdated=row.outdated,
-        oldest=row.oldest,
-        ended=row.ended,
-        ended_since=row.ended_since,
-        uncounted=row.uncounted,
-        partly_read=row.partly_read,
-        lower_bounds=row.lower_bounds,
-    )
+    columns = row._asdict()
+    columns["tabs"] = dict(zip(_TAB_FILTERS, row.tab_counts, strict=True))
+    return Totals(**{field.name: columns[field.name] for field in fields(Totals)})
 
 
 def _with_details(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:

@@ -9,7 +9,6 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.store import personal_verdicts_sql
 
 LAST_VISITS = t"SELECT user_id, last_at FROM visits"
-"""Selects when each user last opened their inbox."""
 LIST_OWNERS = t"SELECT id AS list_id, user_id FROM lists"
 
 

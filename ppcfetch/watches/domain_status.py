@@ -24,7 +24,6 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.sentences.descriptions import name_day
 
 STATUS_BATCH_SIZE = 500
-"""The number of domains whose statuses are read per query."""
 
 MAY_BE_FAILING = t"""(
     domains.attempted_at IS DISTINCT FROM domains.checked_at

@@ -69,7 +69,6 @@ def due_times_sql(watch_interval: timedelta | None) -> Template:
 
 
 def _after_interval_sql() -> Template:
-    """Return SQL for one interval after the last complete check (`checked_at`), plus jitter."""
     without_jitter = t"""CASE
         WHEN coalesce(domains.checked_at, wanted.since) {IN_THE_FUTURE} THEN '-infinity'
         ELSE coalesce(domains.checked_at + stretched.every, wanted.since, '-infinity')

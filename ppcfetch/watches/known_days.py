@@ -33,7 +33,6 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.share import stretch_factor_sql
 
 MAX_WARNING_NAMES = 5
-"""One sentence names this many domains, and counts the others."""
 _MAX_PUNCTUAL_INTERVALS = 1.5
 """A punctual schedule is never half an interval behind, despite its jitter and the queue."""
 _MIN_SLACK_DAYS = 2

@@ -24,7 +24,6 @@ from ppcfetch.watches.budget.share import DAY
 from ppcfetch.watches.due import UNFINISHED_CHECKS_SQL, due_times_sql
 
 DUE_SOON_MARGIN = timedelta(minutes=5)
-"""A check that is due within this time is described as due now."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +40,6 @@ class NextCheck:
     stretched_to: timedelta | None = None
     """The longest stretched interval; None if the user's share slows no domain."""
     is_under_way: bool = False
-    """Whether a check of any of the domains is queued or running."""
     stopped: int = 0
     """How many domains have a check that stopped at its spending limit, and needs agreement."""
     is_all_stopped: bool = False

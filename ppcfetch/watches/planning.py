@@ -93,7 +93,6 @@ class RoundPlanner:
         return PlannedChecks(outside_share=lists_and_alerts, within_share=watches)
 
     def _plan_billed(self, pace: Pace, quota: Quota) -> Sequence[DueDomain]:
-        """Select the checks that fit a provider's plan, and record shares and watchers' notices."""
         connection = self.connection
         shares = update_plan_shares(connection, self.watch_interval, pace)
         selected: list[DueDomain] = []
@@ -129,7 +128,6 @@ class RoundPlanner:
     def _select_watches(
         self, daily_share: float, stopped: Sequence[DueDomain], already_chosen: Sequence[DueDomain]
     ) -> list[DueDomain]:
-        """Return the watches' checks that may start now without exceeding the share."""
         chosen_domains = {check.domain for check in already_chosen}
 
         def read_candidates(skipped_users: Sequence[int] = ()) -> list[DueDomain]:

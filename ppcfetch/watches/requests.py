@@ -236,7 +236,6 @@ class UserActions:
 
 
 def _have_all_failed(connection: Connection, domains: Sequence[DomainName]) -> bool:
-    """Return whether each domain has an incomplete check since its last complete one."""
     names = [domain.name for domain in domains]
     failed_count = t"""
     SELECT count(DISTINCT domain) FROM incomplete_checks

@@ -25,7 +25,6 @@ from ppcfetch.watches.budget.check_plan import DueDomain
 from ppcfetch.watches.due import UNFINISHED_CHECKS_SQL, due_times_sql
 
 _MAX_JITTER_FACTOR = 1.25
-"""Jitter lengthens a check interval by at most this factor."""
 
 
 class _StoppedCheck(NamedTuple):
@@ -93,7 +92,6 @@ def read_stopped_due(
 
 
 def _read_stopped_checks(connection: Connection) -> dict[str, _StoppedCheck]:
-    """Return by domain the checks that have stopped at their ceiling, or wait at a limit."""
     query = t"""
         SELECT {CHECK_COLUMNS}, limited_by,
             coalesce((SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)) AS payer,
@@ -108,16 +106,12 @@ def _read_stopped_checks(connection: Connection) -> dict[str, _StoppedCheck]:
         JOIN fetches ON id = fetch_id
         WHERE is_at_ceiling OR limited_by IS NOT NULL
     """
-    return {
-        row.domain: _StoppedCheck(
-            check_from_row(row),
-            limited_by=row.limited_by,
-            payer=row.payer,
-            is_read_all=row.is_read_all,
-            stopped_at=row.stopped_at,
+    checks = {}
+    for row in run_sql(connection, query):
+        checks[row.domain] = _StoppedCheck(
+            check_from_row(row), row.limited_by, row.payer, row.is_read_all, row.stopped_at
         )
-        for row in run_sql(connection, query)
-    }
+    return checks
 
 
 def _read_due_watches(

@@ -34,7 +34,6 @@ class WatchedDomain:
 
     domain: DomainName
     checked_at: datetime | None
-    """The time of the last complete check; None if there was none."""
     ads: int
     is_active: bool = False
     """Whether a check is in progress."""
@@ -50,7 +49,6 @@ class WatchCounts:
 
 
 MAX_WATCHES = 10_000
-"""The maximum number of domains on one user's watchlist."""
 
 
 class Watches:

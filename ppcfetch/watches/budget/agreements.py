@@ -283,7 +283,6 @@ def record_agreement_prompts(connection: Connection, watch_interval: timedelta |
 
 
 def _prompts_sql(watch_interval: timedelta | None) -> Template:
-    """Return a query of the users and domains that need a prompt."""
     # A user is prompted to agree only for a partly read domain that has a check interval.
     return t"""
         SELECT DISTINCT user_id, domain FROM ({_WITHOUT_AGREEMENT_SQL}) without_agreement

@@ -43,16 +43,12 @@ class AgreedAttempt:
     """Whether the watcher also clicked "Read all", and that check was stopped after they agreed."""
 
     @property
-    def is_waiting(self) -> bool:
-        """Whether the check waits to be started or continued."""
-        return self.state is None
-
-    @property
     def failure(self) -> str:
         """Why the agreement has ended, as a sentence for the watcher; empty while it is valid."""
         if self.state is CheckState.CANCELLED or self.is_read_all_stopped:
             return _("Somebody stopped the check that you agreed to.")
-        if self.is_waiting and self.searches_left < self.check.minimum:
+        is_waiting = self.state is None
+        if is_waiting and self.searches_left < self.check.minimum:
             if self.is_replaced:
                 return _(
                     "The check that you agreed to had to wait, and must begin again at the top."
@@ -70,7 +66,7 @@ class AgreedAttempt:
             return False
         # If the states differ, the check has run since this attempt was read, and `searches_left`
         # is out of date.
-        return self.is_waiting or self.state == stopped.state
+        return self.state is None or self.state == stopped.state
 
 
 def read_attempts(connection: Connection) -> Sequence[AgreedAttempt]:
@@ -176,7 +172,6 @@ def record_attempts(
 
 
 def _link_agreement(connection: Connection, attempt: AgreedAttempt, check: Check) -> None:
-    """Make the check's further searches count against the agreement."""
     link = t"""
         UPDATE watch_agreements agreed
         SET searches_left = {attempt.searches_left},

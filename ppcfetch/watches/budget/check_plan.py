@@ -36,11 +36,9 @@ class CheckPlan:
     """The number of requests at which the check stops; None for the default."""
     continues: Check | None = None
     replaces: Check | None = None
-    """The stopped check that is given up for this new one."""
     postpones_full: bool = False
     """Whether only recent ads are checked although a full check is due."""
     is_newest_page: bool = False
-    """Whether the check stops after its first page."""
 
 
 @dataclass(frozen=True, slots=True)

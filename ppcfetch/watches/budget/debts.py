@@ -94,7 +94,6 @@ class Debts:
         self._debts[user] = self._debts.get(user, 0) + requests
 
     def _pay_off(self, daily_share: float, minutes: int) -> None:
-        """Reduce the debts by the requests that the daily share allows in some minutes."""
         if not minutes:
             return
         paid = divide_fairly(self._debts, daily_share * (timedelta(minutes=minutes) / DAY))
@@ -102,7 +101,6 @@ class Debts:
         self._debts = {user: debt for user, debt in unpaid.items() if debt > 0}
 
     def _has_capacity(self) -> bool:
-        """Return whether a user without a large debt may start another check."""
         small_debts = sum(debt for debt in self._debts.values() if debt < self._large_debt)
         return small_debts < self._burst_limit and len(self.large_debtors) < _MAX_LARGE_DEBTS
 

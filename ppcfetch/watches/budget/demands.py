@@ -88,18 +88,9 @@ def read_domain_demands(
     """
     demands = defaultdict[int, dict[str, Demand]](dict)
     for row in run_sql(connection, query):
-        demands[row.user_id][row.domain] = Demand(
-            checks_a_day=row.checks_a_day,
-            cost=row.cost,
-            interval_days=row.interval_days,
-            days_since_check=row.days_since_check,
-            used=row.used,
-            used_today=row.used_today,
-            is_own=row.is_own,
-            is_partly_read=row.is_partly_read,
-            had_first_check=row.had_first_check,
-            is_out_of_order=row.is_out_of_order,
-        )
+        columns = row._asdict()
+        del columns["user_id"], columns["domain"]
+        demands[row.user_id][row.domain] = Demand(**columns)
     return dict(demands)
 
 

@@ -144,7 +144,6 @@ class FirstCheckBudget:
 
 
 def _available_by_domain(shares: DomainShares, domains: Iterable[str]) -> dict[str, float]:
-    """Return for each domain the user's share, less the weekly needs of the other domains."""
     all_weekly_needs = sum(shares.weekly_needs.values())
     available = {}
     for name in domains:

@@ -50,7 +50,6 @@ class Outlook:
 
     shares: DomainShares
     agreed: Sequence[FirstCheck]
-    """The first checks that the user has agreed to pay for."""
     awaiting_agreement: Sequence[FirstCheck]
     quota: Quota
     per_day: int | None
@@ -125,7 +124,6 @@ class Outlook:
         return _DELAY_TEMPLATES[start].format(names=names, renewal=self._renewal_text)
 
     def _describe_intervals(self, shares: DomainShares) -> list[str]:
-        """Describe how often the watches can be checked with what remains of the share."""
         # A domain that is too large for the share gets only its newest page, at one search. The
         # entry for brand alerts' searches by name is no domain, and has no pages.
         too_large = sorted(shares.too_large() - {NAME_SEARCHES})

@@ -4,16 +4,24 @@ Say 800 searches remain for automatic checks until the plan renews. Ada's checks
 need 900. Each is *assured* of an equal part, 400. Bob may also use what Ada does not need, so their
 *shares* are 100 and 700. If Bob needed only 500, then 200 searches would be *spare*.
 
+If Ada has agreed to pay for a large domain's first check, and it can start, its cost is *reserved*
+before the other searches are divided. Running checks come first, and then the oldest agreements.
+
 `plan_share` reads the inputs and stores the result. Integer keys are user IDs.
 """
 
+from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import groupby
 from math import ceil, inf
+from typing import NamedTuple
 
 from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.watches.budget.attempts import AgreedAttempt
 from ppcfetch.watches.budget.domain_shares import Demand, DomainShares
+from ppcfetch.watches.budget.first_checks import RemainingSearches, Start, forecast_first_checks
 from ppcfetch.watches.budget.share import divide_remaining
 from ppcfetch.watches.budget.sweep_budget import ChecksInProgress
 
@@ -38,7 +46,7 @@ class Division:
     used: Mapping[int, int] = field(default_factory=dict)
     """The automatic searches that each user has already spent in the period."""
     reserved: Mapping[int, float] = field(default_factory=dict)
-    """The part of `left` that is set aside for first checks; see `reservations`."""
+    """The part of `left` that is set aside for first checks."""
 
     @classmethod
     def divide(
@@ -95,7 +103,6 @@ class Shares:
     """The division of the plan, with what the scheduler needs to turn it into checks."""
 
     this_period: Division
-    """The searches that remain until the plan renews."""
     next_period: Division
     """The searches of a whole billing period, once the plan has renewed."""
     demands: DemandsByUser = field(default_factory=dict)
@@ -130,3 +137,55 @@ class Shares:
         period_searches = self.next_period.max_searches_for(user_id)
         shares = self.domain_shares(user_id, days_left, spare=0)
         return replace(shares, searches=searches, period_searches=max(period_searches, searches))
+
+
+class Reservations(NamedTuple):
+    """The searches set aside for first checks."""
+
+    searches_by_user: dict[int, float]
+    regular_cost_by_domain: dict[str, int]
+    """The searches of each later check, once the first is complete."""
+
+
+def reserve_first_checks(shares: Shares, days: float, daily_allowance: int | None) -> Reservations:
+    """Return the reservations for the `days` until the plan renews."""
+    attempts = []
+    for attempt in shares.attempts:
+        is_watched = attempt.check.domain.name in shares.demands.get(attempt.user_id, ())
+        if is_watched and not attempt.failure:
+            attempts.append(attempt)
+
+    # Running first checks come first.
+    reserved = defaultdict[int, float](float)
+    payer_by_domain: dict[str, int] = {}
+    for attempt in attempts:
+        running = shares.in_progress.get(attempt.user_id, ChecksInProgress())
+        if attempt.state is CheckState.ACTIVE and running.has_first_check:
+            unreserved = sum(shares.this_period.left.values()) - sum(reserved.values())
+            needed = min(attempt.check.remaining.to_continue, running.searches)
+            reserved[attempt.user_id] += min(needed, unreserved)
+            payer_by_domain[attempt.check.domain.name] = attempt.user_id
+
+    # If Ada agreed both before and after Bob, she comes up twice. Her costs accumulate, so her
+    # second forecast covers all her agreements.
+    costs_by_user = defaultdict[int, dict[str, RemainingSearches]](dict)
+    for user, consecutive_attempts in groupby(attempts, lambda attempt: attempt.user_id):
+        costs = costs_by_user[user]
+        for attempt in consecutive_attempts:
+            costs[attempt.check.domain.name] = attempt.check.remaining
+        for name, payer in payer_by_domain.items():
+            if payer != user:
+                costs.pop(name, None)  # Another user already pays for this domain.
+
+        with_reservations = replace(shares.this_period, reserved=reserved)
+        before = replace(shares, this_period=with_reservations).for_first_check(user, days)
+        starts, after = forecast_first_checks(before, costs, daily_allowance)
+        reserved[user] = max(reserved[user], before.searches - after.searches)
+        for name, start in starts.items():
+            if start is Start.NOW:
+                payer_by_domain[name] = user
+
+    regular_costs = {}
+    for name, payer in payer_by_domain.items():
+        regular_costs[name] = costs_by_user[payer][name].regular
+    return Reservations(dict(reserved), regular_costs)

@@ -10,7 +10,7 @@ which is the most searches that a check may use without a user's agreement.
 """
 
 import json
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import timedelta
 from math import inf
@@ -25,8 +25,12 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.attempts import read_attempts
 from ppcfetch.watches.budget.demands import NAME_SEARCHES, read_domain_demands
 from ppcfetch.watches.budget.domain_shares import PERIOD_DAYS
-from ppcfetch.watches.budget.plan_division import DemandsByUser, Division, Shares
-from ppcfetch.watches.budget.reservations import reserve_first_checks
+from ppcfetch.watches.budget.plan_division import (
+    DemandsByUser,
+    Division,
+    Shares,
+    reserve_first_checks,
+)
 from ppcfetch.watches.budget.share import (
     read_daily_allowance,
     store_stretches,
@@ -75,7 +79,7 @@ def read_shares(connection: Connection, demands: DemandsByUser, pace: Pace, quot
     # 1. Divide for repeated checks alone. A trial shows which domains no watcher can afford, and
     # those then count as one page each.
     too_large = _too_large_for_all(divide_for(demands), days)
-    shares = divide_for(_with_newest_page(demands, too_large))
+    shares = divide_for(_with_costs(demands, dict.fromkeys(too_large, 1)))
     attempts = read_attempts(connection)
     shares = replace(shares, too_large=too_large, in_progress=in_progress, attempts=attempts)
 
@@ -89,8 +93,8 @@ def read_shares(connection: Connection, demands: DemandsByUser, pace: Pace, quot
     if reservations.regular_cost_by_domain:
         future_demands = _with_costs(demands, reservations.regular_cost_by_domain)
         future_too_large = _too_large_for_all(divide_for(future_demands), days)
-        future_needs = _sum_needs(_with_newest_page(future_demands, future_too_large), PERIOD_DAYS)
-        next_period = replace(next_period, needs=future_needs)
+        future_demands = _with_costs(future_demands, dict.fromkeys(future_too_large, 1))
+        next_period = replace(next_period, needs=_sum_needs(future_demands, PERIOD_DAYS))
     return replace(shares, this_period=this_period, next_period=next_period)
 
 
@@ -108,7 +112,6 @@ def _divide_with_reservations(
 
 
 def _read_used_searches(connection: Connection, quota: Quota) -> dict[int, int]:
-    """Return the automatic searches of this billing period, by user ID."""
     spending = t"""
         SELECT user_id, sum(searches) AS searches
         FROM spending
@@ -160,7 +163,6 @@ def _store_stretch_factors(connection: Connection, shares: Shares, days_left: fl
 
 
 def _stretch_factors(shares: Shares, user_id: int, days_left: float) -> dict[str, float]:
-    """Return by domain the factor that lengthens its check interval to fit the user's share."""
     user_shares = shares.domain_shares(user_id, days_left, shares.this_period.spare)
     factors = user_shares.stretch_by_domain()
     if shares.this_period.whole_searches_left(user_id):
@@ -175,7 +177,6 @@ def _stretch_factors(shares: Shares, user_id: int, days_left: float) -> dict[str
 
 
 def _too_large_for_all(shares: Shares, days: float) -> set[str]:
-    """Return the large domains whose repeated check fits into no watcher's share."""
     large: set[str] = set()
     affordable: set[str] = set()
     for user, by_domain in shares.demands.items():
@@ -192,20 +193,13 @@ def _too_large_for_all(shares: Shares, days: float) -> set[str]:
 
 
 def _sum_needs(demands: DemandsByUser, days: float) -> dict[int, float]:
-    """Return the searches that each user's repeated checks need in `days` days."""
     needs = {}
     for user, by_domain in demands.items():
         needs[user] = sum(demand.need(days) for demand in by_domain.values())
     return needs
 
 
-def _with_newest_page(demands: DemandsByUser, domains: Collection[str]) -> DemandsByUser:
-    """Return the demands if checks of `domains` read only the newest page, for one search."""
-    return _with_costs(demands, dict.fromkeys(domains, 1))
-
-
 def _with_costs(demands: DemandsByUser, costs: Mapping[str, int]) -> DemandsByUser:
-    """Return a copy of the demands in which some domains have a new cost per check."""
     changed = {}
     for user, by_domain in demands.items():
         changed[user] = dict(by_domain)

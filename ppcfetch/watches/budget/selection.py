@@ -103,7 +103,6 @@ class CheckSelection:
     def _select_first_check(
         self, user: int, agreed: Sequence[DueDomain], sizes: Mapping[str, DomainSize]
     ) -> None:
-        """Select at most one of a user's agreed first checks."""
         candidates = [due for due in agreed if due.domain not in self._selected]
         shares = self._shares.for_first_check(user, self._days_left)
         left_today = checks_left(self._connection, user, self._daily_allowance)
@@ -138,7 +137,6 @@ class CheckSelection:
 
 
 def _sum_full_check_pages_left(connection: Connection) -> int:
-    """Return the pages that running scheduled checks of whole domains have yet to read."""
     # A job with a `payer` is charged to that payer instead of a share.
     query = t"""
         SELECT CAST(coalesce(sum(greatest(sizes.ads / {PAGE_SIZE} - jobs.pages, 0)), 0) AS bigint)
@@ -154,7 +152,6 @@ def _sum_full_check_pages_left(connection: Connection) -> int:
 def _read_budgets(
     connection: Connection, shares: Shares, days_left: float
 ) -> dict[int, SweepBudget]:
-    """Return the budget of each user who has searches left, by user ID."""
     spent_today = Counter[int]()
     for row in read_recent_requests(connection):
         if timedelta(minutes=row.minutes_ago) < DAY:
@@ -175,7 +172,6 @@ def _read_budgets(
 def _agreed_first_checks(
     stopped: Sequence[DueDomain], sizes: Mapping[str, DomainSize]
 ) -> dict[int, list[DueDomain]]:
-    """Return the stopped first checks that may continue, by user ID."""
     by_user = defaultdict[int, list[DueDomain]](list)
     for due in stopped:
         if due.may_continue and sizes[due.domain.name].checked_at is None:

@@ -165,7 +165,6 @@ class SweepBudget:
 
     @property
     def _reserved_or_running(self) -> int:
-        """The reserved searches, but at least those that running large checks may still use."""
         return max(self._reserved, self._running.searches)
 
     def _may_check_now(self, name: str) -> bool:

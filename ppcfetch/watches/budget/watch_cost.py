@@ -121,7 +121,6 @@ def _describe_effect(
     every: timedelta,
     default_ceiling: int,
 ) -> str:
-    """Describe how often the new watches would be checked, and whether they slow the others."""
     days = _MONTH / DAY
     with_new = DomainShares({**others, **new}, share, days, default_ceiling)
     too_large = with_new.too_large()
@@ -147,7 +146,6 @@ def _describe_effect(
 
 
 def _stretch_factors(shares: DomainShares, too_large: Collection[str]) -> dict[str, float]:
-    """Return the factor that lengthens each interval, if `too_large` domains cost one page."""
     one_page_each = dict.fromkeys(too_large, 1)
     return shares.with_costs(one_page_each).stretch_by_domain()
 
@@ -180,7 +178,6 @@ def record_watch_costs(connection: Connection) -> None:
 
 
 def _record_baselines(connection: Connection) -> None:
-    """Store the running ads of each new watch, and delete the baselines of ended watches."""
     # Leave out ads that only a stopped check has found: nobody has agreed to pay for that growth.
     running_ads = t"""
         SELECT least(running_ads, agreed_ads) FROM check_sizes WHERE domain = wanted.domain

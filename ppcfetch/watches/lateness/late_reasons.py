@@ -79,7 +79,6 @@ class _SiteStatus:
     stretch_factors: Mapping[str, float]
     """By `watch_key`, or by user ID for all of a user's other watches."""
     deferred_users: Collection[int]
-    """The users whose checks the scheduler has put off for now."""
     disabled_payers: Collection[int]
 
 
@@ -88,7 +87,6 @@ class Stoppage:
     """Watches that have stopped, slowed or resumed (see `kind`) for the same reason."""
 
     titles: Mapping[DomainName, str]
-    """The display names of the first few domains."""
     count: int
     since: datetime
     """None of the domains has been checked since, unless they are only slowed."""
@@ -245,19 +243,17 @@ def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_
     payer_reasons = {payer: _why_payer_waits(connection, site, payer) for payer in payers}
     checks = _read_latest_checks(connection, [watch.domain.name for watch in late])
 
-    reasons = []
-    for watch in late:
-        check = checks[watch.domain.name]
-        reason = _choose_reason(
+    return [
+        _choose_reason(
             watch,
-            check,
+            checks[watch.domain.name],
             site,
             site_reason=site_reason,
             payer_reason=payer_reasons[watch.payer],
             standstills=standstills,
         )
-        reasons.append(reason)
-    return reasons
+        for watch in late
+    ]
 
 
 def _choose_reason(

@@ -91,7 +91,6 @@ def _causes_sql() -> Template:
 
 
 def _delete_ended_sql() -> Template:
-    """Return a statement that deletes the notices without a row in `causes`."""
     return t"""
         DELETE FROM watch_notices notice
         WHERE kind IN ('stopped', 'slowed', 'postponed')
