@@ -121,7 +121,6 @@ class LeaseRefusal:
     job_id: int
     reason: RefusalReason
     pool: Pool | None = None
-    """The row's pool, None when there is no row."""
     starts: int = 0
     """For `SUSPECT`: how often the job was started without saving a step."""
     leased_at: float = field(default=0.0, compare=False)

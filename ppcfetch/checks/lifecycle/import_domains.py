@@ -90,7 +90,6 @@ def request_domains(
 
 
 def _take_unseen_domains(batch: Sequence[ListEntry], seen: set[str]) -> list[DomainName]:
-    """Return the batch's valid domains that are not in `seen`, and add them to `seen`."""
     domains = []
     for entry in batch:
         if entry.domain is not None and entry.domain.name not in seen:

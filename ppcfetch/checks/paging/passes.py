@@ -196,7 +196,6 @@ def _cannot_catch_up(after: Checkpoint, total_pages: int, found: int) -> bool:
 
 
 def _needs_another_pass(after: Checkpoint) -> bool:
-    """Return whether a pass has ended, and ads may have moved to the top while it was read."""
     if not after.ended or after.lap == MAX_EXTRA_PASSES:
         return False
     # A one-page pass has missed nothing, and an unsorted listing has no top to catch up with.

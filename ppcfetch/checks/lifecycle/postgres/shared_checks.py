@@ -206,7 +206,6 @@ def _parse_shared_check(row: Row[Any]) -> SharedCheck:
 
 
 def _queued_by(row: Row[Any]) -> str | None:
-    """Return the background requester that queued a check, or None if a user did."""
     reason = CheckReason(row.reason)
     if reason is CheckReason.PERSON:
         return None
