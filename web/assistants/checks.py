@@ -20,6 +20,7 @@ from ppcfetch.formatting import duration
 from web.assistants.answers import Answer
 from web.assistants.domains import OneDomain
 from web.assistants.sentences import describe_checks, domain_url
+from web.domain_page.freshness import offers_to_continue
 from web.http.rate_limits import BILLED_ASSISTANT_CHECKS, MAX_BILLED_ASSISTANT_CHECKS, count_request
 from web.http.requests import request_look_up
 from web.http.visitor import require_write_key, services, site
@@ -57,8 +58,9 @@ def request_check(arguments: OneDomain) -> Answer:
 
 def _why_not_needed(page: DomainPage, user_id: int) -> str:
     """Say why a request would start nothing, so that it is not counted; otherwise return ""."""
-    if page.waiting.for_agreement:
-        return "The last check has stopped to ask. Only the user can choose “Read all” on the site."
+    # A new check would pay again for the pages that the stopped one has read.
+    if page.waiting.for_agreement or offers_to_continue(page, site().stale_window):
+        return "The last check has stopped midway. Only the user can choose “Read all” on the site."
     check = page.latest
     is_active = check is not None and check.state is CheckState.ACTIVE
     if check and is_active and services().requesters.include(check.id, user_id):

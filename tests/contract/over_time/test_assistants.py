@@ -7,6 +7,7 @@ from random import Random
 import pytest
 
 from ppcfetch.days import archive_day
+from tests.contract.over_time import stopping
 from tests.contract.over_time.billed_rig import DAY
 from tests.contract.over_time.steady_shop import SHOP, SteadyShop
 from tests.contract.over_time.test_known_days import FAULTS, Rival, keep_client_checked
@@ -189,6 +190,17 @@ def test_a_request_beyond_the_running_checks_uses_up_none_of_the_five(billed):
     billed.worker.work()
 
     assert "is requested" in assistant.ask("request_check", domain="ads-1.example")
+
+
+def test_an_assistant_does_not_pay_again_for_a_check_that_its_user_has_stopped(billed):
+    workers = stopping.look_up_until_page(billed, ads=1_500, page=8)
+    billed.ada.post(f"/domains/{stopping.SHOP}/stop")
+    stopping.pause(billed, workers, DAY / 1_440)
+
+    answer = assistant_of(billed).ask("request_check", domain=stopping.SHOP)
+
+    assert "Only the user can choose “Read all”" in answer
+    assert [check.state for check in billed.checks(stopping.SHOP)] == ["cancelled"]
 
 
 def test_an_assistant_neither_continues_nor_starts_a_large_check(start):
