@@ -70,7 +70,7 @@ class Phrase:
     is_variant: bool = False
     """Whether the phrase makes a known offer in other words."""
     context: Phrase | None = None
-    """What is quoted before an offer: the whole headline, or a phrase whose own context that is."""
+    """The phrase quoted before an offer: the whole headline, or a phrase with that as context."""
     former_topics: tuple[int, ...] = ()
     """The topic and family IDs that the phrase had before new detection rules renumbered them.
 

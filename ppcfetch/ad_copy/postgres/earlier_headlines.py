@@ -46,7 +46,6 @@ def _select_changes(
     connection: Connection, domain: str, wordings: Sequence[SameAds], day: date
 ) -> Sequence[Row[Any]]:
     """Return a row for each group and confirmed change to a current offer of it, oldest first."""
-    # `face` is the ad that represents its group.
     advertisers = [wording.representative.ad.advertiser_id for wording in wordings]
     creatives = [wording.representative.ad.creative_id for wording in wordings]
     query = t"""
