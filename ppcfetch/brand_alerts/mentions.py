@@ -23,7 +23,7 @@ from ppcfetch.brand_alerts.mention_search import AD_TEXTS_SQL, phrases_with
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.followed import user_alerts_sql
+from ppcfetch.followed import alerts_including_paused_sql, user_alerts_sql
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.rivalries import visible_mentions
@@ -147,10 +147,11 @@ def _select_mentions(
             AND brand_ads.creative_id = mention.creative_id
             AND (brand_ads.is_new OR NOT precedes_alert)
     )"""
-    # The user has told the alert that the rival or its advertiser is no concern.
+    # The user has told the alert that the rival or its advertiser is no concern. That still
+    # holds while the alert is paused.
     is_cleared_in_alert = t"""EXISTS (
         SELECT FROM brand_findings
-        WHERE alert_id = alert.id AND target IN (mention.rival, mention.advertiser_id)
+        WHERE alert_id = kept_alert.id AND target IN (mention.rival, mention.advertiser_id)
             AND review <> 'other'
     )"""
     is_mentioning_ad = t"""
@@ -162,6 +163,8 @@ def _select_mentions(
             word AS client_name, content.*, shown.*, precedes_alert,
             {is_reported_by_alert} AS is_reported_by_alert
         FROM ({visible_mentions(user_id, list_id)}) mention
+        LEFT JOIN brand_alerts kept_alert ON kept_alert.domain = mention.client
+            AND kept_alert.id IN ({alerts_including_paused_sql(user_id)})
         LEFT JOIN brand_alerts alert
             ON alert.domain = mention.client AND alert.id IN ({user_alerts_sql(user_id)})
         CROSS JOIN LATERAL (SELECT {was_list_first} AS precedes_alert) order_of_finding

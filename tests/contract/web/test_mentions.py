@@ -23,6 +23,7 @@ from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import read_subscription
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of
+from tests.contract.web.test_guests import follow_database
 from tests.contract.web.test_inbox import key_of
 from tests.contract.web.test_offers import ago, texts
 from tests.support.links import corrections_in
@@ -175,6 +176,22 @@ def test_with_an_alert_it_is_told_once_and_marks_hold(site, ada, review):
     assert quoted(site) == [(SAID, 1)]
     alerts.review(ADA.id, client, [oak], review)
     assert quoted(site) == []
+
+
+def test_a_dismissed_quotation_stays_dismissed_when_its_author_becomes_a_guest(site, ada):
+    alerts, client = AlertEditor(site.engine), DomainName(CLIENT)
+    alerts.save(ADA.id, client, "Fernhill", {})
+    say(site, 1)
+    key = BeautifulSoup(ada.get(FORM).text, "lxml").select_one("#mentions label").input["value"]
+    link = link_of(ada, confirmed=key)
+    assert SAID in site.visitor().get(link).text
+    alerts.review(ADA.id, client, [DomainName(OAK["advertiser_id"])], Review.UNRELATED)
+
+    private = follow_database(site, public=False, examples=())
+
+    page = private.visitor().get(link)
+    assert (page.status_code, SAID in page.text) == (200, False)
+    assert quoted(private) == []
 
 
 def test_a_later_alert_repeats_no_mention_but_reports_resellers_and_new_ads(site, ada):
