@@ -14,7 +14,7 @@ corrected, but nobody is notified.
 """
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import lru_cache
 from math import ceil
 from typing import Any
@@ -243,6 +243,29 @@ def _withdraw_hit(connection: Connection, alert_id: int, advertiser: str, creati
         WHERE alert_id = {alert_id} AND advertiser_id = {advertiser} AND creative_id = {creative}
     """
     run_sql(connection, delete_hit)
+    _clear_said_at(connection, alert_id, advertiser)
+    # Reports that have already said that the advertiser uses the brand must show a correction.
+    note_revised_claim = t"""
+        SELECT note_revised_claim(domain, 'use:' || target)
+        FROM brand_alerts JOIN brand_findings ON alert_id = id
+        WHERE id = {alert_id} AND target = {advertiser} AND said_at IS NULL
+    """
+    run_sql(connection, note_revised_claim)
+    _delete_empty_finding(connection, alert_id, advertiser)
+
+
+def update_findings_after_deletion(
+    connection: Connection, alert_id: int, advertisers: Collection[str]
+) -> None:
+    """Lock an alert, and update the findings of advertisers whose hits went with their ads."""
+    run_sql(connection, t"SELECT FROM brand_alerts WHERE id = {alert_id} FOR NO KEY UPDATE")
+    for advertiser in advertisers:
+        _clear_said_at(connection, alert_id, advertiser)
+        _delete_empty_finding(connection, alert_id, advertiser)
+    plan_checks(connection, alert_id)
+
+
+def _clear_said_at(connection: Connection, alert_id: int, advertiser: str) -> None:
     # `said_at` is when the advertiser's first hit was found, and NULL if it has none.
     clear_said_at = t"""
         UPDATE brand_findings SET said_at = NULL
@@ -251,13 +274,9 @@ def _withdraw_hit(connection: Connection, alert_id: int, advertiser: str, creati
         )
     """
     run_sql(connection, clear_said_at)
-    # Reports that have already said that the advertiser uses the brand must show a correction.
-    note_revised_claim = t"""
-        SELECT note_revised_claim(domain, 'use:' || target)
-        FROM brand_alerts JOIN brand_findings ON alert_id = id
-        WHERE id = {alert_id} AND target = {advertiser} AND said_at IS NULL
-    """
-    run_sql(connection, note_revised_claim)
+
+
+def _delete_empty_finding(connection: Connection, alert_id: int, advertiser: str) -> None:
     delete_finding = t"""
         DELETE FROM brand_findings
         WHERE alert_id = {alert_id} AND target = {advertiser}

@@ -17,6 +17,7 @@ from psycopg.errors import DeadlockDetected, LockNotAvailable
 from sqlalchemy import Connection, Engine, exc
 
 from ppcfetch.ad_content.window import lock_advertisers
+from ppcfetch.brand_alerts.ads import update_findings_after_deletion
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow
 from ppcfetch.infrastructure.audit import OperatorAction
@@ -147,8 +148,13 @@ def _delete_content(connection: Connection, domain: str, advertiser_ids: list[st
         OFFSET 0  -- Forces a lookup per row, instead of a scan of all ads.
     )
     """
-    for table in ("ad_details", "brand_ads"):
-        run_sql(connection, t"DELETE FROM {table:identifier} orphan WHERE {ad_is_gone}")
+    run_sql(connection, t"DELETE FROM ad_details orphan WHERE {ad_is_gone}")
+    deleted_hits = t"""
+    WITH deleted AS (DELETE FROM brand_ads orphan WHERE {ad_is_gone} RETURNING *)
+    SELECT alert_id, array_agg(DISTINCT advertiser_id) FROM deleted GROUP BY 1 ORDER BY 1
+    """
+    for alert_id, advertisers in run_sql(connection, deleted_hits).all():
+        update_findings_after_deletion(connection, alert_id, advertisers)
     deleted_earlier = t"DELETE FROM earlier_pictures orphan WHERE {ad_is_gone} RETURNING picture"
     pictures.update(run_sql(connection, deleted_earlier).scalars())
 

@@ -114,11 +114,23 @@ def _describe_sent_links(connection: Connection, domain: str) -> list[str]:
     """Describe the links to reports that cover a domain, even if it has left their list.
 
     Such a report hides a removed rival's advertisers, and needs the rival's data to recognise them.
+    A report also needs the domain's ads in which an advertiser that it names uses the brand.
+    """
+    brand_users = t"""
+    SELECT advertiser_id
+    FROM domain_advertisers
+    JOIN brand_ads USING (advertiser_id)
+    JOIN brand_alerts ON brand_alerts.id = brand_ads.alert_id
+    WHERE domain_advertisers.domain = {domain} AND brand_alerts.domain = reports.client AND (
+        SELECT bool_or(ads.domain = {domain}) FROM ads
+        WHERE advertiser_id = brand_ads.advertiser_id AND creative_id = brand_ads.creative_id
+    ) IS NOT false  -- It is NULL if the command has just deleted the ad.
     """
     authors = t"""
     SELECT {_USER_SQL} AS author, count(*) AS links
     FROM reports JOIN users ON users.id = reports.user_id
     WHERE {domain} = ANY(reports.client || reports.rivals || reports.findings)
+        OR reports.findings && ARRAY({brand_users})
     GROUP BY users.id
     ORDER BY users.email
     """

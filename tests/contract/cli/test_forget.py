@@ -277,6 +277,58 @@ def test_a_domain_that_somebody_needs_stays(commands, statement, sentence):
     assert values(postgres, "SELECT domain FROM ads") == [ASH]
 
 
+def find_brand_word(postgres, domain):
+    """Let Ann's alert find her brand word in all ads of a domain, and check their advertisers."""
+    postgres.run(
+        """
+        WITH found AS (
+            INSERT INTO brand_findings (alert_id, target, found_at, said_at, check_every)
+            SELECT 1, advertiser_id, now(), now(), '1 day' FROM domain_advertisers
+            WHERE domain = :domain
+            ON CONFLICT DO NOTHING
+        )
+        INSERT INTO brand_ads
+            (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
+        SELECT 1, advertiser_id, creative_id, 'oak', 'Cheap Oak', false, now(), true FROM ads
+        WHERE domain = :domain
+        """,
+        domain=domain,
+    )
+
+
+def test_a_link_that_names_an_advertiser_keeps_only_the_domain_of_its_brand_ads(commands):
+    postgres = commands.database
+    look_up(postgres, ASH, (ASH_LTD, 1))
+    look_up(postgres, "elm.example", (ASH_LTD, 2))
+    add_ann(postgres)
+    find_brand_word(postgres, ASH)
+    postgres.run(SEND_LINK.format("findings"), ash=ASH_LTD, oak=OAK)
+
+    refusal = commands.run("forget", ASH, "--yes").exception
+
+    assert "ann@agency.example has shared 1 link" in str(refusal)
+    assert commands.run("forget", "elm.example", "--yes").exit_code == 0
+    assert values(postgres, "SELECT advertiser_id FROM brand_ads") == [ASH_LTD]
+
+
+def test_an_alert_drops_the_advertisers_whose_last_brand_ad_is_forgotten(commands):
+    postgres, reviewed = commands.database, f"AR{3:020}"
+    look_up(postgres, ASH, (ASH_LTD, 1), (AGENCY, 2), (reviewed, 3))
+    look_up(postgres, "elm.example", (AGENCY, 4))
+    add_ann(postgres)
+    find_brand_word(postgres, ASH)
+    find_brand_word(postgres, "elm.example")
+    postgres.run("UPDATE brand_findings SET review = 'unrelated' WHERE target = :id", id=reviewed)
+
+    assert commands.run("forget", ASH, "--yes").exit_code == 0
+
+    assert values(postgres, "SELECT target FROM brand_findings") == [AGENCY, reviewed]
+    for column in ("said_at", "check_every"):
+        query = f"SELECT target FROM brand_findings WHERE {column} IS NOT NULL"  # noqa: S608
+        assert values(postgres, query) == [AGENCY]
+    assert values(postgres, "SELECT claim FROM revised_claims") == []
+
+
 def test_an_advertiser_stays_while_a_guests_watch_of_it_is_paused(commands):
     add_ann(commands.database)
     commands.database.run(WATCH_ASH, ash=ASH_LTD)
