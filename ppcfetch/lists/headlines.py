@@ -81,7 +81,7 @@ def _read_candidates(
     # Volume changes, such as launches and stops.
     volume_filter = EventFilter(first_day=earliest - ACTIVE_PERIOD)
     events += read_events(connection, checked_on, volume_filter, viewer, kinds=VOLUME_CHANGE_KINDS)
-    # Copy changes, such as a price cut. The result includes the `beside` events.
+    # Copy changes, such as a price cut. The result includes the `extra_events`.
     first_days = {
         domain: day - MAX_HEADLINE_AGE + timedelta(days=1) for domain, day in checked_on.items()
     }

@@ -1,7 +1,7 @@
 """Turn one item of news into a line of a notification, a `NoticeEntry`.
 
-An item's text (`item.line`) has three parts: `event` ("Oak launched"), `subject` ("25 ads") and
-`rest` (" on 15 May"). The entry keeps them apart, because an e-mail makes the middle part a link.
+An item's text (`item.line`) has three parts: `prefix` ("Oak launched"), `subject` ("25 ads") and
+`suffix` (" on 15 May"). The entry keeps them apart, because an e-mail makes the middle part a link.
 """
 
 import re

@@ -243,7 +243,6 @@ def _read_wordings(connection: Connection, events: Sequence[Event]) -> Mapping[s
         if not example_ads:
             continue
         wording = {
-            # `face` is the ad that represents a group of ads with the same text.
             "text": event.phrase or quote(SameAds(example_ads).representative),
             "replaces": _replaced_text(event),
             "ads": len(example_ads),
