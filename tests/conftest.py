@@ -21,6 +21,7 @@ With `micromamba`, `make servers` (a part of `make soak`) tests other versions o
 and `make package` Python 3.15.
 """
 
+import asyncio
 import fcntl
 import gc
 import os
@@ -301,3 +302,18 @@ def fork_server() -> Iterator[ForkServer]:
     """Start the process that programs are forked from, because importing takes each a second."""
     with open_fork_server() as made:
         yield made
+
+
+@pytest.fixture(autouse=True)
+def _without_playwrights_loop(request):
+    """Let a test use `asyncio.run`, as the MCP server does, after a browser test in its process.
+
+    Playwright leaves its event loop marked as running in this thread until the session ends.
+    """
+    if "browser" in request.path.parts[-3:]:
+        yield
+        return
+    loop = asyncio._get_running_loop()  # noqa: SLF001 - asyncio has no public way
+    asyncio._set_running_loop(None)  # noqa: SLF001
+    yield
+    asyncio._set_running_loop(loop)  # noqa: SLF001
