@@ -126,6 +126,8 @@ def export(
     """
     if [domain is not None, list_id is not None, every].count(True) != 1:
         raise click.UsageError("name a domain, or use --list N or --all")
+    if domain == "":  # An unset shell variable must not select all domains.
+        raise click.UsageError("the domain is empty: name a domain, or use --list N or --all")
     try:
         if platform is not None:
             platform = parse_platform(platform)

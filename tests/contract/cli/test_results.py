@@ -41,6 +41,15 @@ def test_stored_ads_are_exported_without_a_request(commands: Commands) -> None:
     assert commands.run("export").exit_code == commands.run("show").exit_code == 2
 
 
+def test_an_empty_domain_does_not_export_all_domains(commands: Commands) -> None:
+    fetched(commands.database.engine, ad(1), domain=SHOP)
+
+    refused = commands.run("export", "")
+
+    assert (refused.exit_code, refused.stdout) == (2, "")
+    assert "the domain is empty" in refused.stderr
+
+
 def test_a_domain_that_nobody_has_looked_up_cannot_be_exported(commands: Commands) -> None:
     refused = commands.run("export", "never.example")
 
