@@ -35,6 +35,8 @@ def request_look_up(
     limits, read = site().check_limits, services().catalogue.read
     if completes and (depth := read(read_completing_depth, domain, limits.depth)):
         force, limits = True, replace(limits, depth=depth)
+    # A visit's form submits itself, so the user has accepted no price.
+    accepted_ceiling = None if trigger is Trigger.VISIT else _accepted_searches()
     check_request = CheckRequest(
         domain,
         CheckReason.PERSON,
@@ -43,7 +45,7 @@ def request_look_up(
         limits=limits,
         trigger=trigger,
         read_all=read_all,
-        accepted_ceiling=_accepted_searches(),
+        accepted_ceiling=accepted_ceiling,
     )
     result = request_check(check_request, checks=services().checks, publisher=services().publisher)
     return result.check

@@ -70,6 +70,32 @@ def test_a_check_after_a_wrong_empty_response_stops_like_any_look_up(start):
     assert "The rest costs about 4 searches, at most 8." in site.page(SHOP)
 
 
+@pytest.mark.parametrize(
+    ("source", "fields"), [("serpapi", {"read_all": "yes", "max_searches": 11}), ("emulator", {})]
+)
+def test_a_visit_does_not_continue_a_check_that_stopped_at_its_ceiling(start, source, fields):
+    site = start(source, ASKS_AT_3)
+    site.look_up(LARGE)
+    site.passes(2 * DAY, step=2 * DAY)  # A visit soon after a check is ignored anyway.
+
+    site.ada.post(f"/domains/{LARGE}/refresh", visit="yes", **fields)
+    site.worker.work()
+
+    assert site.postgres.run("SELECT pages FROM fetches ORDER BY id LIMIT 1") == [(3,)]
+
+
+def test_a_visit_accepts_no_price(start):
+    site = start("serpapi", ASKS_AT_3)
+    read_whole(site, LARGE)
+    site.passes(31 * DAY, step=31 * DAY)
+    before = site.billed
+
+    site.ada.post(f"/domains/{LARGE}/refresh", visit="yes", max_searches=11)
+    site.worker.work()
+
+    assert site.billed - before == 3
+
+
 def test_read_all_keeps_to_the_daily_allowance(start):
     site = start("serpapi", ASKS_AT_3 | {"pages_per_day": 5})
     site.look_up(LARGE)
