@@ -60,7 +60,10 @@ def read_mention_rows(
     result = []
     for rival, mentions in by_rival.items():
         all_rows = [_build_row(mention, names[rival.name]) for mention in mentions]
-        rows = _without_repeats(all_rows)
+        if options.is_sent:  # A legacy link is rebuilt, and keeps the order that its author saw.
+            rows = _without_repeats_in_legacy_order(all_rows)
+        else:
+            rows = _without_repeats(all_rows)
         unticked = [row.subject for row in rows if row.key not in ticked]
         offered = rows[:_MAX_ROWS] + [row for row in rows[_MAX_ROWS:] if row.key in ticked]
         result.append(MentionRows(rival, offered, len(mentions) - len(offered), unticked))
@@ -68,6 +71,14 @@ def read_mention_rows(
 
 
 def _without_repeats(rows: Sequence[ReportRow]) -> list[ReportRow]:
+    """Keep only the first row of each quotation."""
+    rows_by_key: dict[str, ReportRow] = {}
+    for row in rows:
+        rows_by_key.setdefault(row.key, row)
+    return list(rows_by_key.values())
+
+
+def _without_repeats_in_legacy_order(rows: Sequence[ReportRow]) -> list[ReportRow]:
     """Keep only the first row of each quotation, at the position of its last row."""
     rows_by_key: dict[str, ReportRow] = {}
     for row in rows:

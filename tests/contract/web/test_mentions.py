@@ -26,7 +26,7 @@ from tests.contract.web.test_competitor_report import FORM, link_of
 from tests.contract.web.test_guests import follow_database
 from tests.contract.web.test_inbox import key_of
 from tests.contract.web.test_offers import ago, texts
-from tests.support.links import corrections_in
+from tests.support.links import corrections_in, store_as_earlier
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, send
 
@@ -307,6 +307,22 @@ def test_a_report_has_only_the_ticked_words_and_opens_with_them(site, ada):
     site.run("UPDATE lists SET shows_mentions = false")
     assert "named you" not in client.get(link).text
     assert "Correction" not in client.get(link).text
+
+
+def test_a_repeated_quotation_keeps_the_place_of_its_largest_group_of_ads(site, ada):
+    fetched(site.engine, *map(shown, range(10, 16)), domain=RIVAL)
+    other, with_extra_space = "Better Than Fernhill", SAID.replace(" ", "  ", 1)
+    for number, headline in enumerate([SAID] * 3 + [other] * 2 + [with_extra_space], start=10):
+        say(site, number, headline)
+
+    boxes = BeautifulSoup(ada.get(FORM).text, "lxml").select("#mentions label")
+    ticked_form = ada.get(FORM, query_string={"confirmed": [box.input["value"] for box in boxes]})
+    link, client = link_of(ada, ticked_form), site.visitor()
+
+    assert [SAID in box.text for box in boxes] == [True, False]
+    assert texts(client, link, ".lead") == [f"Oak named you in 3 ads: “{SAID}”."]
+    store_as_earlier(site)  # A link without a stored page was sent with the other order.
+    assert texts(client, link, ".lead") == [f"Oak named you in 2 ads: “{other}”."]
 
 
 @pytest.mark.parametrize("was_edited", [False, True])
