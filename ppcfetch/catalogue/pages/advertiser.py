@@ -21,7 +21,7 @@ from ppcfetch.catalogue.extent import IS_PARTIAL_SQL, Extent, read_extents
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.figures_by_domain import ACTIVE_AFTER, read_figures_by_domain
 from ppcfetch.catalogue.payers import has_name_of
-from ppcfetch.catalogue.search.names import AdvertiserHit, find_advertisers
+from ppcfetch.catalogue.search.names import MAX_CANDIDATES, AdvertiserHit, find_advertisers
 from ppcfetch.catalogue.views import AdQuery, AdSort, StoredAd
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
@@ -258,6 +258,8 @@ def _read_newest_ads(
 def _find_namesakes(connection: Connection, advertiser: Row[Any]) -> Sequence[AdvertiserHit]:
     if not advertiser.name:
         return ()
-    hits = find_advertisers(connection, advertiser.name, MAX_NAMESAKES + 1)
+    # Ask for all candidates, because larger advertisers such as "Oak Shop" match "Oak" too.
+    hits = find_advertisers(connection, advertiser.name, MAX_CANDIDATES)
     same_name = [hit for hit in hits if fold_text(hit.name or "") == fold_text(advertiser.name)]
-    return [hit for hit in same_name if hit.advertiser_id != advertiser.advertiser_id]
+    namesakes = [hit for hit in same_name if hit.advertiser_id != advertiser.advertiser_id]
+    return namesakes[:MAX_NAMESAKES]

@@ -11,6 +11,7 @@ from sqlalchemy import Engine
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.catalogue.ads import MAX_COLLECTED_ADS, list_ads
 from ppcfetch.catalogue.figures import Bounds
+from ppcfetch.catalogue.pages.advertiser import MAX_NAMESAKES
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import AdList, AdQuery, AdSort, CatalogueTotals
 from ppcfetch.domains.domain_name import DomainName
@@ -182,6 +183,23 @@ def test_an_advertiser_has_the_domains_it_pays_for(engine: Engine, catalogue: Ca
     assert found.domains[0].first_shown == NOON - 20 * DAY
     with pytest.raises(NotFound):
         catalogue.advertiser("AR99")
+
+
+@pytest.mark.parametrize("namesake_count", [1, MAX_NAMESAKES + 2])
+def test_larger_advertisers_with_longer_names_crowd_out_no_namesake(
+    engine: Engine, catalogue: Catalogue, namesake_count: int
+) -> None:
+    names = ["Oak"] + ["OAK"] * namesake_count + [f"Oak Shop {number}" for number in range(11)]
+    ads = []
+    for index, name in enumerate(names):
+        advertiser = {"advertiser_id": f"AR{index:02}", "advertiser_name": name}
+        ad_count = 2 if "Shop" in name else 1
+        ads += [ad(2 * index + number, **advertiser) for number in range(ad_count)]
+    fetched(engine, *ads)
+
+    namesakes = catalogue.advertiser("AR00").namesakes
+
+    assert [hit.name for hit in namesakes] == ["OAK"] * min(namesake_count, MAX_NAMESAKES)
 
 
 def test_everything_is_counted(engine: Engine, catalogue: Catalogue) -> None:
