@@ -1,5 +1,5 @@
 -- Create the new table, and triggers that mirror writes into it. Until the swap, ads cannot be
--- deleted, which ppcfetch never does. For another number of partitions, change 15 and 16.
+-- deleted, so `ppcfetch forget` fails. For another number of partitions, change 15 and 16.
 BEGIN;
 SET LOCAL lock_timeout = '2s';
 CREATE TABLE ads_parted (
