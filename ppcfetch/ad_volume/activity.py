@@ -129,7 +129,7 @@ class Activity:
             return None
         return min(self.checked_on, self.completeness.last_day)
 
-    @property
+    @cached_property
     def first_day(self) -> date:
         """The day with index 0. The archive drops ads that were last shown earlier."""
         return self.checked_on - timedelta(days=len(self.regular))
@@ -144,7 +144,7 @@ class Activity:
         """The counts of all formats together."""
         if not self.past_counts:
             return [0] * len(self.regular)
-        return [sum(by_format) for by_format in zip(*self.past_counts.values(), strict=True)]
+        return list(map(sum, zip(*self.past_counts.values(), strict=True)))
 
     @property
     def counts(self) -> Mapping[AdFormat, Sequence[int]]:

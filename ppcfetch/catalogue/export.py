@@ -37,6 +37,7 @@ _LINES_PER_BATCH = 100
 """Lines are joined in batches of this size. Joining more lines at once is slower."""
 _BATCHES_PER_CHUNK = 20
 """Batches are joined into chunks of this size, because each chunk wakes the consumer's thread."""
+_COMPILED_FORMULA_PATTERN = re.compile(FORMULA_PATTERN)
 
 
 class FileFormat(StrEnum):
@@ -87,7 +88,7 @@ def format_cell(cell: object) -> str | None:
 def escape_csv_cell(cell: object) -> object:
     """Escape a CSV cell so that no spreadsheet runs it as a formula: `=1+1` becomes `'=1+1`."""
     if isinstance(cell, str):
-        return re.sub(FORMULA_PATTERN, "'", cell)
+        return _COMPILED_FORMULA_PATTERN.sub("'", cell)
     return cell
 
 
