@@ -122,9 +122,11 @@ class Writes:
         event.listen(Engine, "rollback", lambda connection: self._open.pop(connection, None))
 
     def _note(self, conn: Connection, cursor: Any, statement: str, **rest: Any) -> None:
-        is_other_task = "event_queue" in statement and "endings" not in str(rest["parameters"])
+        statement = " ".join(statement.split())
+        with_values = f"{statement} {rest['parameters']}"
+        is_other_task = "event_queue" in statement and "endings" not in with_values
         for name, start in WRITES.items():
-            if statement.lstrip().startswith(start) and cursor.rowcount and not is_other_task:
+            if statement.startswith(start) and cursor.rowcount and not is_other_task:
                 self._open.setdefault(conn, name)
 
     def _commits(self, connection: Connection) -> None:
