@@ -42,9 +42,7 @@ def domains_file(list_id: int, user_id: int, name: str, file_format: FileFormat)
     return _attachment("".join(f"{line}\n" for line in lines).encode(), name, FileFormat.JSONL)
 
 
-def csv_file(
-    columns: Sequence[str], rows: Iterable[Iterable[str | int | None]], name: str
-) -> Response:
+def csv_file(columns: Sequence[str], rows: Iterable[Iterable[object]], name: str) -> Response:
     """Return a CSV download, with cells escaped so that spreadsheets run none as a formula."""
     buffer = StringIO()
     writer = csv.writer(buffer, lineterminator="\n")
@@ -73,10 +71,13 @@ def _flatten(record: Mapping[str, Any]) -> Mapping[str, object]:
     return {column: cells[column] for column in RECORD_COLUMNS}
 
 
-def _format_csv_row(record: Mapping[str, object]) -> Iterator[str | None]:
+def _format_csv_row(record: Mapping[str, object]) -> Iterator[object]:
+    """Yield a record's cells. Numbers and days are left to the CSV writer, which is quicker."""
     for column, value in record.items():
         # CSV has no null, and in these columns an empty cell would say that there are none.
         if value is None and column in {"main_offers", "changes"}:
             yield "unknown"
-        else:
+        elif isinstance(value, bool):
             yield format_cell(value)
+        else:
+            yield value
