@@ -69,6 +69,7 @@ _TIMES = {
     "preview_backlog": ("due_at",),
     "quota": ("began_at", "ends_at", "read_at", "asked_at", "searched_at", "refused_until"),
     "sessions": ("expires_at",),
+    "spending": ("sent_at",),
     "turns": ("expires_at",),
     "watches": ("created_at",),
     "worker_runs": ("started_at", "died_at"),
