@@ -26,7 +26,9 @@ MOSTLY_RUNNING = SteadyShop(450, 1)
 @pytest.mark.parametrize(
     ("after", "pause", "extra", "is_minimum"),
     [
-        (1, timedelta(seconds=119), 0, False),
+        # The check's own running time adds to the pause, so this stays far from the limit of two
+        # minutes. tests/unit/checks/test_reading.py tests the exact limit.
+        (1, timedelta(seconds=30), 0, False),
         (1, HOUR / 2, 1, False),
         pytest.param(1, 17 * DAY, 1, True, marks=pytest.mark.quick),
         (6, 17 * DAY, 0, False),
