@@ -240,6 +240,8 @@ def test_the_form_allows_for_the_later_checks_of_an_older_agreement(start, runni
     ben = Person(site.site, "ben", operator=False)
     watch_rival(site, TEAK, Account(3150, running), ben)
     watch_rival(site, OAK, Account(3550, 50))
+    # Ben's check stopped almost exactly an hour ago. After an hour, continuing it costs more.
+    site.worker.passes(HOUR / 6)
 
     site.agree(ben)
     assert forecast in question(site)
