@@ -39,7 +39,11 @@ RENEWAL = (START + 30 * DAY).date()
 
 
 class ClockedRig(RealRig):
-    """A database whose own clock is moved, so that dates change too."""
+    """A database whose own clock is moved, so that dates change too.
+
+    The clock also keeps running, so a test's own running time adds to every wait. Stay at least a
+    minute away from the product's time limits here, and test an exact limit in a unit test.
+    """
 
     ahead = timedelta(0)
 
