@@ -11,7 +11,11 @@ from tests.e2e.deployment import SHORT_LEASES, SLOW_PAGE_MS, assert_truth
 from tests.e2e.loopback import ask
 from tests.support.waiting import wait_until
 
-RUNNING, WAITING, LATER = "ads-1500.example", ["ads-250.example", "ads-7.example"], "ads-9.example"
+RUNNING, WAITING, LATER = "ads-250.example", ["ads-8.example", "ads-7.example"], "ads-9.example"
+"""Small domains, because the worker has one thread. A job that was delivered during the spell
+raises the alarm `pending_interactive` if it must wait for that thread for a lease afterwards."""
+PAGE_MS = 5 * SLOW_PAGE_MS
+"""Leaves time to interrupt a check of so few pages."""
 OTHER_SESSIONS = """
 FROM pg_stat_activity WHERE datname = current_database() AND application_name LIKE 'ppcfetch%%'
 """
@@ -32,10 +36,10 @@ def alarms(deployment, event):
 def test_work_resumes_without_a_restart_and_only_the_database_is_blamed(deployment):
     deployment.settings |= SHORT_LEASES | {"PPCFETCH_SWEEP_SECONDS": "0.5"}
     visitor = deployment.visitor()
-    deployment.behave(latency_ms=SLOW_PAGE_MS)
+    deployment.behave(latency_ms=PAGE_MS)
     worker = deployment.start_worker(threads=1)
     deployment.ask(RUNNING, *WAITING)
-    deployment.wait_for_pages(RUNNING, 2)
+    deployment.wait_for_pages(RUNNING, 1)
 
     opened, began = deployment.one(COUNT_OPENED), time.monotonic()
     set_read_only(deployment, "on")
