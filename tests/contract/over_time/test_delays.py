@@ -27,7 +27,7 @@ MOSTLY_RUNNING = SteadyShop(450, 1)
     ("after", "pause", "extra", "is_minimum"),
     [
         # The check's own running time adds to the pause, so this stays far from the limit of two
-        # minutes. tests/unit/checks/test_reading.py tests the exact limit.
+        # minutes. tests/unit/checks/paging/test_notes.py tests the exact limit.
         (1, timedelta(seconds=30), 0, False),
         (1, HOUR / 2, 1, False),
         pytest.param(1, 17 * DAY, 1, True, marks=pytest.mark.quick),

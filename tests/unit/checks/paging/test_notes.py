@@ -42,3 +42,13 @@ def test_a_later_pass_makes_up_for_a_delay_unless_it_has_a_gap(second_page, has_
 
     assert walk.reading.may_lack_running_ads != has_caught_up
     assert walk.reading.top_read_at == (LATER if has_caught_up else NOON)
+
+
+@pytest.mark.parametrize(("seconds", "is_delayed"), [(120, False), (121, True)])
+def test_a_page_is_delayed_after_more_than_two_minutes(seconds, is_delayed):
+    received_at = NOON + timedelta(seconds=seconds)
+
+    walk = checkpoint_after(Checkpoint(), page([5, 6]), times=RequestTimes(NOON, NOON))
+    walk = checkpoint_after(walk, page([7]), times=RequestTimes(NOON, received_at))
+
+    assert (walk.reading.delayed_from is not None) == is_delayed
