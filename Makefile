@@ -29,7 +29,7 @@ PARALLEL = -n $(JOBS) --dist loadfile --no-loadscope-reorder
 T_HAS_FILE = $(findstring .py,$(T))
 # The same as in tests/support/servers/matrix.py. Without micromamba their tests are skipped.
 CONDA_FORGE := redis-server-6.2 redis-server-8 valkey-server-9.0
-MICROMAMBA := $(shell command -v micromamba)
+MICROMAMBA := $(shell . deploy/python.sh && echo "$$MICROMAMBA")
 SERVERS := $(if $(MICROMAMBA),$(CONDA_FORGE:%=.venv/conda/%.stamp))
 # The same as in tests/support/pythons.py.
 NEWEST_PYTHON := $(if $(MICROMAMBA),.venv/conda/python-3.15.stamp)

@@ -4,7 +4,9 @@
 
 # The oldest version that works. It is also the preferred one, because RapidOCR runs on no other.
 PYTHON_VERSION=3.14
-MICROMAMBA=${MICROMAMBA-$(command -v micromamba || true)}
+# micromamba's installer may leave the program off the PATH. It defines a shell function, which
+# scripts do not inherit, and names the program in MAMBA_EXE.
+MICROMAMBA=${MICROMAMBA-$(command -v micromamba || command -v "${MAMBA_EXE:-micromamba}" || true)}
 # deploy/install sets this, so that a Python counts only if the systemd services can run it.
 python_is_for_services=''
 

@@ -1,6 +1,6 @@
 """Install from conda-forge each server that `ppcfetch up` would otherwise take from a wheel.
 
-`make run` and `make setup` run this module first, if micromamba is on the PATH.
+`make run` and `make setup` run this module first, if micromamba is installed.
 """
 
 from contextlib import suppress

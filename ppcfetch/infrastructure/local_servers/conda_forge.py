@@ -6,6 +6,7 @@ Run as a program, this module installs one package, and fails if it cannot.
 """
 
 import fcntl
+import os
 import shutil
 import subprocess
 import sys
@@ -23,7 +24,7 @@ FOLDER = Path(sys.prefix, "conda").resolve()
 POSTGRES = f"postgresql-{POSTGRES_MAJOR}"
 VALKEY = "valkey-server-9"
 _TIMEOUT_SECONDS = 120.0
-_CREATE_COMMAND = "micromamba create --yes --override-channels --channel conda-forge --prefix"
+_CREATE_ARGUMENTS = "create --yes --override-channels --channel conda-forge --prefix"
 
 
 def find_bin_dir(package: str, folder: Path = FOLDER) -> Path | None:
@@ -78,8 +79,10 @@ def _install(
     stamp.unlink(missing_ok=True)
     shutil.rmtree(prefix, ignore_errors=True)
     name, _, version = package.rpartition("-")
+    # This is the order of `deploy/python.sh`, which says why MAMBA_EXE is needed.
+    micromamba = shutil.which("micromamba") or os.environ.get("MAMBA_EXE") or "micromamba"
     subprocess.run(
-        [*_CREATE_COMMAND.split(), str(prefix), f"{name}={version}"],
+        [micromamba, *_CREATE_ARGUMENTS.split(), str(prefix), f"{name}={version}"],
         stdin=subprocess.DEVNULL,
         stdout=log,
         stderr=log,

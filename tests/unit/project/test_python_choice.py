@@ -69,6 +69,28 @@ def test_the_version_with_ocr_is_preferred_to_a_newer_one(machine):
     assert choose(machine, "find_python python3").stdout.strip() == newer
 
 
+@pytest.mark.proof
+def test_make_and_the_installer_find_a_micromamba_that_is_off_the_path(machine):
+    def found(mamba_exe):
+        environment = {"PATH": f"{machine}/first", "MAMBA_EXE": str(mamba_exe)}
+        script = ["/bin/sh", "-euc", '. deploy/python.sh; echo "$MICROMAMBA"']
+        make = [shutil.which("make"), "-f", "Makefile", "-f", machine / "show.mk", "show"]
+        [program] = {
+            subprocess.check_output(command, cwd=ROOT, env=environment, text=True).strip()
+            for command in (script, make)
+        }
+        return program
+
+    (machine / "show.mk").write_text('show:\n\t@echo "$(MICROMAMBA)";\n')
+    off_path, on_path = machine / "my programs", machine / "first/micromamba"
+
+    assert found(off_path) == found("") == ""
+    off_path.touch(0o755)
+    assert found(off_path) == str(off_path)
+    on_path.touch(0o755)
+    assert found(off_path) == str(on_path)
+
+
 def test_unfit_pythons_are_skipped_and_named_if_no_other_is_left(machine):
     add_python(machine / "first/python3", "3.13")
     add_python(machine / "first/python3.14", "3.14", FAILING_SHIM)

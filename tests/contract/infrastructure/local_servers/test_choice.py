@@ -47,6 +47,7 @@ def folder(monkeypatch):
     """Return an empty folder that is the whole PATH."""
     with short_folder() as made:
         monkeypatch.setenv("PATH", str(made))
+        monkeypatch.delenv("MAMBA_EXE", raising=False)
         yield made.resolve()
 
 
@@ -63,6 +64,15 @@ def test_a_server_is_fetched_once_with_its_major_version_from_no_other_channel(f
     [call] = (folder / "micromamba.calls").read_text().splitlines()
     assert "--override-channels --channel conda-forge --prefix" in call
     assert call.endswith(" postgresql=18")
+    assert find_bin_dir(POSTGRES, folder) == folder / POSTGRES / "bin"
+
+
+def test_a_server_is_fetched_by_a_micromamba_that_is_off_the_path(folder, monkeypatch):
+    script(folder / "elsewhere", DELIVERS)
+    monkeypatch.setenv("MAMBA_EXE", str(folder / "elsewhere"))
+
+    fetch_servers([POSTGRES], folder)
+
     assert find_bin_dir(POSTGRES, folder) == folder / POSTGRES / "bin"
 
 
