@@ -21,6 +21,7 @@ from web.http import (
     flash,
     forms,
     health,
+    no_oauth,
     origin,
     outdated,
     permissions,
@@ -69,6 +70,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     after_restore.install(app)
     double_clicks.install(app)
     permissions.install(app)
+    no_oauth.install(app)
     forms.install(app)
     flash.install(app)
     health.install(app, services)

@@ -150,8 +150,9 @@ def key_owner() -> KeyOwner | None:
 
 
 def _authenticate_key() -> KeyOwner | None:
-    if request.path.startswith(f"{MCP_PATH}/"):
-        owner = _require_valid_key(request.path.removeprefix(f"{MCP_PATH}/"))
+    path = request.path.removesuffix("/")
+    if path.startswith(f"{MCP_PATH}/"):
+        owner = _require_valid_key(path.removeprefix(f"{MCP_PATH}/"))
         # An address ends up in settings and logs that we do not control, so it must spend nothing.
         if owner.may_request:
             raise Forbidden(

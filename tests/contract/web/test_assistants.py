@@ -20,7 +20,7 @@ from tests.contract.web.test_shared_checks import want
 from tests.support.assistant import ACCEPT, Assistant, message, tool_call
 from tests.support.long_lists import store_long_list
 from tests.support.routes import CHECKED, KEY, store_examples
-from tests.support.site import ADA, ADVERTISER, BOB, DOMAIN, NOW, a_fetch, an_ad, send
+from tests.support.site import ADA, ADVERTISER, BOB, DOMAIN, NOW, PASSWORD, a_fetch, an_ad, send
 from web.assistants.answers import quote
 
 LIST_TOOLS = message("tools/list")
@@ -130,7 +130,7 @@ def test_the_transport_refuses_what_the_specification_says(site, assistant):
     closed = site.variant(is_closed=True).visitor()
 
     assert post(Origin="http://localhost").status_code == 200
-    assert post(Origin="https://other.example").status_code == 403
+    assert post(Origin="http://other.example").status_code == 403
     assert post(Origin="null").status_code == 403
     assert post(Accept="text/html").status_code == 406
     assert post(**{"MCP-Protocol-Version": "1999-01-01"}).status_code == 400
@@ -366,5 +366,20 @@ def test_a_new_key_comes_with_what_to_paste(site, may_request):
     expected = ["http://localhost/mcp", f"Authorization: Bearer {key}"]
     if not may_request:
         expected.append(f"http://localhost/mcp/{key}")
+    expected.append(f'npx mcp-remote http://localhost/mcp --header "Authorization: Bearer {key}"')
     assert [code.text for code in page.select("#assistant code")] == expected
+    assert [button["data-copy"] for button in page.select("#assistant button")] == expected
     assert key not in ada.get("/account").text
+
+
+def test_the_command_for_a_site_without_https_allows_http(site):
+    office = site.variant(trusted_hosts=("office.example",))
+    office.app.config["SERVER_NAME"] = "office.example"
+    ada = office.visitor()
+    send(ada, "/login", email=ADA.email, password=PASSWORD)
+    send(ada, "/account/keys", "/account", name="assistant")
+
+    command = BeautifulSoup(ada.get("/account").text, "lxml").select("#assistant code")[-1].text
+
+    assert command.startswith("npx mcp-remote http://office.example/mcp ")
+    assert command.endswith(" --allow-http")
