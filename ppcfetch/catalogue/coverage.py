@@ -147,6 +147,42 @@ def _ads_by_format(rows: Sequence[Row[Any]]) -> Mapping[AdFormat, int]:
     return {FORMATS_BY_CODE.get(row.format, AdFormat.UNKNOWN): row.ads for row in rows}
 
 
+@dataclass(frozen=True, slots=True)
+class StartedAds:
+    """How many ads were first shown in a period."""
+
+    by_format: Mapping[AdFormat, int]
+    """Formats without such ads are left out."""
+    undated: int
+    """The ads whose first day is unknown. They are in no other count."""
+
+    @property
+    def total(self) -> int:
+        """The ads of all formats."""
+        return sum(self.by_format.values())
+
+
+def count_started(connection: Connection, query: DomainQuery) -> StartedAds:
+    """Count the ads of the query's format and advertiser that were first shown in its period."""
+    first_day = query.period.first or date.min
+    last_day = query.period.last or date.max
+    count_ads = t"""
+        SELECT format,
+            CAST(sum(started) FILTER (WHERE day > '-infinity') AS bigint) AS ads,
+            CAST(sum(started) FILTER (WHERE day = '-infinity') AS bigint) AS undated
+        FROM ad_days
+        WHERE domain = {query.domain.name}
+            AND advertiser_id = {query.advertiser_id or ALL_ADVERTISERS}
+            AND format = ANY(CAST({format_codes(query.format)} AS smallint[]))
+            AND (day BETWEEN {first_day} AND {last_day} OR day = '-infinity')
+        GROUP BY format
+        ORDER BY format
+    """
+    rows = run_sql(connection, count_ads).all()
+    by_format = _ads_by_format([row for row in rows if row.ads])
+    return StartedAds(by_format, undated=sum(row.undated or 0 for row in rows))
+
+
 def count_undated(connection: Connection, query: DomainQuery) -> int:
     """Count the ads of the query's format and advertiser that lack a date; 0 without a period."""
     if not query.period:

@@ -11,26 +11,25 @@ from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import day, number, plural
-from ppcfetch.lists.roles import Roles
+from ppcfetch.lists.roles import Roles, read_rivals
 from ppcfetch.news.queries.history import describe_wording_limit
 from ppcfetch.news.queries.selection import read_tracking_began
 from ppcfetch.reports.facts import read_chart_events
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.period_texts import read_main_offer_texts
 from ppcfetch.verdicts.words import VERDICT_LABELS
-from ppcfetch.watches.known_days import read_known_days
 from web.api.questions import Question
 from web.assistants.answers import Answer, quote
 from web.assistants.sentences import (
     MAX_NAME_LENGTH,
-    describe_checks,
-    describe_known_until,
+    describe_checks_before_limits,
     describe_late_start,
+    describe_limits,
     describe_news,
     describe_offers,
     domain_url,
     never_checked,
-    warnings_by_domain,
+    read_news_causes,
 )
 from web.domain_page.latest import latest_news_cards
 from web.domain_page.reading import read_domain
@@ -59,12 +58,16 @@ def get_domain(arguments: OneDomain) -> Answer:
     summary = summarize(
         replace(page, payers=()), past_day=None, stale_window=site().stale_window, only_country=None
     )
-    lines = [summary, describe_checks(page), page.extent.note]
-    if page.ads:
-        last_30_days = ReportPeriod.until(archive_day(page.now))
-        lines += _describe_payers(page)
-        lines.append(describe_offers(_read_main_offers(domain, last_30_days)))
-        lines += _describe_news(page, last_30_days)
+    lines = [summary, describe_checks_before_limits(page)]
+    if not page.ads:
+        return Answer(lines=[*lines, page.extent.explanation], url=domain_url(domain))
+
+    last_30_days = ReportPeriod.until(archive_day(page.now))
+    news_causes = read_news_causes([domain.name], last_30_days.first, last_30_days.last)
+    lines.append(describe_limits(page.extent, news_causes.get(domain.name, "")))
+    lines += _describe_payers(page)
+    lines.append(describe_offers(_read_main_offers(domain, last_30_days)))
+    lines += _describe_news(page)
     return Answer(lines=lines, url=domain_url(domain))
 
 
@@ -76,8 +79,6 @@ def _describe_payers(page: DomainPage) -> list[str]:
     heading = "Who pays"
     if page.as_of:
         heading += f", as of {day(page.as_of.day)}"
-    if is_minimum:
-        heading += ", from the ads found so far"
     lines = [f"{heading}:"]
 
     for payer, ad_count in shares.rows:
@@ -104,13 +105,19 @@ def _name_payer(payer: PayingAdvertiser) -> str:
 
 
 def _read_main_offers(domain: DomainName, period: ReportPeriod) -> str | None:
-    """Return the main offers that the domain would have as a row of a list."""
-    roles = Roles(clients=(), rivals=[domain])
-    texts = services().catalogue.read(read_main_offer_texts, roles, period, require_user().id)
-    return texts.get(domain.name)
+    """Return the main offers that the domain would have as a row of a list.
+
+    Unless it is the user's rival, it counts as a client. A client's row is the stricter one: it
+    leaves out the offers of an unreviewed newcomer, which may be a voucher site.
+    """
+    read, user_id = services().catalogue.read, require_user().id
+    roles = Roles(clients=[domain], rivals=())
+    if read(read_rivals, user_id, [domain]):
+        roles = Roles(clients=(), rivals=[domain])
+    return read(read_main_offer_texts, roles, period, user_id).get(domain.name)
 
 
-def _describe_news(page: DomainPage, period: ReportPeriod) -> list[str]:
+def _describe_news(page: DomainPage) -> list[str]:
     """Return the page's section "Latest", and how far it can be trusted."""
     read, user_id = services().catalogue.read, require_user().id
     chart_events = []
@@ -128,12 +135,9 @@ def _describe_news(page: DomainPage, period: ReportPeriod) -> list[str]:
     if omitted_count:
         lines.append(f"- Left out: {number(omitted_count)} more. See its History on the site.")
 
-    known_days = read(read_known_days, [page.domain.name], period.first, period.last)
     active_ads = sum(figures.active for figures in page.figures.values())
-    lines.append(describe_known_until(page.extent.known_until))
     if page.as_of:
         first_check_day = read(read_tracking_began, [page.domain]).get(page.domain.name)
         lines.append(describe_late_start(first_check_day, ReportPeriod.until(page.as_of.day).first))
-    lines += warnings_by_domain(known_days).values()
     lines.append(describe_wording_limit(site().previews, active_ads))
     return lines

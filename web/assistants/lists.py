@@ -18,16 +18,15 @@ from ppcfetch.reports.list_records import read_list_records
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.report import MAX_COMPARED
 from ppcfetch.verdicts.words import VERDICT_LABELS
-from ppcfetch.watches.known_days import read_known_days
 from web.api.questions import Day, Question
 from web.assistants.answers import MAX_ITEMS, Answer, Start, quote
 from web.assistants.sentences import (
     MAX_NAME_LENGTH,
-    describe_known_until,
     describe_late_start,
+    describe_limits,
     describe_offers,
     never_checked,
-    warnings_by_domain,
+    read_news_causes,
 )
 from web.http.visitor import require_user, services
 from web.lists.periods import RollingPeriod, is_over, parse_list_period
@@ -61,6 +60,7 @@ def list_lists(arguments: ListsPage) -> Answer:
     """The user's lists of domains, with their IDs and clients.
 
     A client is a domain that the user works for. The other domains of its list are its rivals.
+    For a question about a client or its rivals, call this first, and then get_list or search.
     """
     all_lists = services().lists.visible_to(require_user().id)
     listed = all_lists[arguments.start :][:MAX_ITEMS]
@@ -103,17 +103,16 @@ def get_list(arguments: ListChoice) -> Answer:
     listed = rows[arguments.start :][:MAX_ITEMS]
 
     listed_names = [row.domain.name for row, _record in listed]
-    warnings = warnings_by_domain(read(read_known_days, listed_names, period.first, period.last))
+    news_causes = read_news_causes(listed_names, period.first, period.last)
     first_check_days = read(read_tracking_began, listed_names)
     items = []
     for row, record in listed:
-        lines = _describe_row(row, record, period)
+        lines = _describe_row(row, record, period, news_causes.get(row.domain.name, ""))
         if late_start := describe_late_start(first_check_days.get(row.domain.name), period.first):
             lines.append(
                 f"{late_start} For the changes that its ads’ dates show, call get_news with this"
                 f" list_id and since={period.first}."
             )
-        lines.append(warnings.get(row.domain.name, ""))
         indented_lines = "".join(f"\n  {line}" for line in lines if line)
         items.append(f"- {row.domain.name} ({row.role}){indented_lines}")
 
@@ -140,19 +139,21 @@ def _choose_period(arguments: ListChoice) -> ReportPeriod:
     return parse_list_period(None, None, RollingPeriod.LAST_WEEK)
 
 
-def _describe_row(row: ListedDomain, record: Mapping[str, Any], period: ReportPeriod) -> list[str]:
+def _describe_row(
+    row: ListedDomain, record: Mapping[str, Any], period: ReportPeriod, news_cause: str
+) -> list[str]:
     """Return the lines about one domain. `record` is its row in the API."""
     if row.checked_at is None and not row.extent.is_partial:
         if row.is_being_checked or row.attempted_at:
             return ["No check is complete yet, so its ads are unknown. get_domain says why."]
         return [never_checked(row.domain)]
 
-    lines = [_describe_payers(row), _describe_counts(row, record, period), row.extent.note]
+    lines = [_describe_payers(row), _describe_counts(row, record, period)]
     lines.append(describe_offers(record["main_offers"]))
     lines += _describe_changes(record["changes"])
-    if record["are_offers_compared"] is False:
+    if record["are_offers_compared"] is False and not news_cause:
         lines.append("Changes of its offers may be missing.")
-    lines.append(describe_known_until(row.extent.known_until))
+    lines.append(describe_limits(row.extent, news_cause))
     return lines
 
 

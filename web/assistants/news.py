@@ -13,19 +13,17 @@ from ppcfetch.inbox.watched import NewsPage, WatchedDomainNews
 from ppcfetch.news.queries.history import first_day_of
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.watches.domain_status import describe_failing
-from ppcfetch.watches.known_days import read_known_days
 from web.api.news import Since, read_news
 from web.api.questions import Day, Question
 from web.assistants.answers import MAX_ITEMS, Answer, Start, quote
 from web.assistants.lists import ListId
 from web.assistants.sentences import (
     MAX_NAME_LENGTH,
-    describe_known_until,
     describe_late_start,
+    describe_limits,
     describe_news,
-    warnings_by_domain,
+    read_news_causes,
 )
-from web.http.visitor import services
 from web.inbox.summary import count_more, history_address
 
 _MAX_EVENTS = 5
@@ -51,16 +49,17 @@ def get_news(arguments: NewsChoice) -> Answer:
     """
     news = read_news(Since(since=arguments.since, list=arguments.list_id))
     names = [entry.status.domain.name for entry in news.domains]
-    known_days = services().catalogue.read(read_known_days, names, news.since.date(), date.max)
-    warnings = warnings_by_domain(known_days)
+    news_causes = read_news_causes(names, news.since.date(), date.max)
     if arguments.domain:
-        return _answer_for_domain(parse_target(arguments.domain), news, warnings, arguments.start)
+        return _answer_for_domain(
+            parse_target(arguments.domain), news, news_causes, arguments.start
+        )
 
     notable = []
     quiet_until = []
     for entry in news.domains:
         known_until = entry.status.extent.known_until
-        is_uncertain = entry.status.domain.name in warnings or entry.status.failing_since
+        is_uncertain = entry.status.domain.name in news_causes or entry.status.failing_since
         began_late = describe_late_start(entry.began, news.since.date())
         if entry.events or is_uncertain or began_late or known_until is None:
             notable.append(entry)
@@ -74,15 +73,15 @@ def get_news(arguments: NewsChoice) -> Answer:
             f"Not listed, because they have no news: {number(len(quiet_until))}. That covers what"
             f" Google had listed by {day(min(quiet_until))}."
         )
-    if warnings:
-        lines.append(f"Listed with a warning that news may be missing: {number(len(warnings))}.")
+    if news_causes:
+        lines.append(f"Listed with a warning that news may be missing: {number(len(news_causes))}.")
 
     items = []
     for entry in notable[arguments.start :][:MAX_ITEMS]:
         entry_lines = _describe_events(entry) or ["No news is known."]
         if len(entry_lines) > _MAX_EVENTS:
             entry_lines[_MAX_EVENTS:] = ["Left out: smaller news. Call again with this domain."]
-        entry_lines += _describe_limits(entry, news, warnings)
+        entry_lines += _describe_gaps(entry, news, news_causes)
         indented_lines = "".join(f"\n  {line}" for line in entry_lines)
         items.append(f"- {_name_target(entry)}{indented_lines}")
     return Answer(
@@ -95,7 +94,7 @@ def get_news(arguments: NewsChoice) -> Answer:
 
 
 def _answer_for_domain(
-    domain: DomainName, news: NewsPage, warnings: dict[str, str], start: int
+    domain: DomainName, news: NewsPage, news_causes: dict[str, str], start: int
 ) -> Answer:
     """Return all the news of one domain."""
     entries = [entry for entry in news.domains if entry.status.domain == domain]
@@ -111,7 +110,7 @@ def _answer_for_domain(
     return Answer(
         lines=[
             f"News since {day(news.since)} on {domain.name}: {count}.",
-            *_describe_limits(entry, news, warnings),
+            *_describe_gaps(entry, news, news_causes),
         ],
         items=items[start:],
         start=start,
@@ -136,16 +135,15 @@ def _describe_events(entry: WatchedDomainNews) -> list[str]:
     ]
 
 
-def _describe_limits(
-    entry: WatchedDomainNews, news: NewsPage, warnings: dict[str, str]
+def _describe_gaps(
+    entry: WatchedDomainNews, news: NewsPage, news_causes: dict[str, str]
 ) -> Sequence[str]:
     """Say until which day a domain is known, and why its news may be missing."""
     status = entry.status
-    lines = [describe_known_until(status.extent.known_until)]
+    news_cause = news_causes.get(status.domain.name, "")
+    lines = [describe_limits(status.extent, news_cause)]
     if late_start := describe_late_start(entry.began, news.since.date()):
         lines.append(late_start)
-    if status.domain.name in warnings:
-        lines.append(warnings[status.domain.name])
-    elif status.failing_since:
+    if status.failing_since and not (news_cause or status.extent.is_partial):
         lines.append(f"Warning: {describe_failing(status.failing_since, news.now)}.")
     return lines

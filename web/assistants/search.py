@@ -1,22 +1,32 @@
-"""The tool `search`, which retells the search page."""
+"""The tool `search`, which retells the search page and sums it up by domain."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from flask import url_for
 from pydantic import Field
 
+from ppcfetch.catalogue.extent import read_extents
+from ppcfetch.catalogue.search.by_domain import NoMatch, SearchByDomain, sum_up_by_domain
 from ppcfetch.catalogue.search.results import MAX_NAME_HITS, Results
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
-from ppcfetch.formatting import day, number, sanitise_text
-from ppcfetch.lists.search import search_for
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import day, number, sanitise_text, shown_day
+from ppcfetch.lists.roles import Role
+from ppcfetch.lists.search import read_searched_roles, search_for
 from web.api.questions import MAX_ADS_PER_RESPONSE, MAX_API_QUERY_LENGTH, Question
 from web.assistants.answers import Answer, Start, quote
-from web.assistants.sentences import MAX_NAME_LENGTH, describe_wording
+from web.assistants.sentences import MAX_NAME_LENGTH, describe_limits, describe_wording
 from web.http.visitor import require_user, services
+
+_WHY_UNKNOWN = {
+    NoMatch.ADS_UNKNOWN: "no check has read its ads yet",
+    NoMatch.WORDS_UNKNOWN: "the words of none of its ads have been read",
+    NoMatch.SEARCH_CUT: "the search stopped at its limit",
+}
 
 
 class SearchQuery(Question):
@@ -26,7 +36,7 @@ class SearchQuery(Question):
         min_length=1,
         max_length=MAX_API_QUERY_LENGTH,
         description='words that must all occur. It understands "a phrase", -word,'
-        " domain:shop.example, -domain:shop.example and list:ID",
+        " domain:shop.example, -domain:shop.example and list:ID, with an ID from list_lists",
     )
     start: Start = 0
 
@@ -34,16 +44,23 @@ class SearchQuery(Question):
 def search(arguments: SearchQuery) -> Answer:
     """Who uses some words in their ads, and which domains and advertisers have them in their name.
 
-    Only domains that were checked on this site are searched, and not all of Google's archive.
+    It counts the matching ads of each domain, and marks the user's clients and rivals. With
+    list:ID it also names the list's domains that have no match, or are unknown. Only domains that
+    were checked on this site are searched, and not all of Google's archive.
     """
     query = sanitise_text(arguments.query, MAX_API_QUERY_LENGTH)
-    results = services().catalogue.read(search_for, require_user().id, query, MAX_ADS_PER_RESPONSE)
+    read, user_id = services().catalogue.read, require_user().id
+    results = read(search_for, user_id, query, MAX_ADS_PER_RESPONSE)
+    by_domain = read(sum_up_by_domain, results.search, results.ads)
+    roles = read(read_searched_roles, user_id, results.search)
+
     # A note may repeat the query, or name an advertiser.
     items = [f"Note: {quote(note)}" for note in results.notes]
+    items += _describe_domains(by_domain, roles)
     items += _describe_names(results)
-    items += _describe_ads(results.ads.ads)
+    items += _describe_ads([*results.ads.ads, *by_domain.examples])
     return Answer(
-        lines=[*_describe_matches(results), _describe_name_limit(results)],
+        lines=[*_describe_matches(results, by_domain), _describe_name_limit(results)],
         items=items[arguments.start :],
         start=arguments.start,
         item_count=len(items),
@@ -51,12 +68,12 @@ def search(arguments: SearchQuery) -> Answer:
     )
 
 
-def _describe_matches(results: Results) -> list[str]:
+def _describe_matches(results: Results, by_domain: SearchByDomain) -> list[str]:
     """Say how many ads match, and which ads were not searched."""
     if not results.search.is_specific:
         return ["No ads were searched, because the query has no word, domain: or list:."]
     hits = results.ads
-    matches = count_ads(hits.count)
+    matches = count_ads(sum(domain_matches.count for domain_matches in by_domain.matched))
     if hits.is_cut:
         matches = f"at least {matches}"
     lines = [f"Found {matches} among the domains that were checked on this site."]
@@ -68,12 +85,43 @@ def _describe_matches(results: Results) -> list[str]:
         lines.append("Only ads whose words have been read are searched.")
     if hits.count > len(hits.ads):
         lines.append(
-            f"Only the {number(len(hits.ads))} most recently shown are listed and counted below."
-            " To find other domains, search again with -domain: for those that you have seen."
+            f"Only the {number(len(hits.ads))} most recently shown are listed with their words, and"
+            " one ad of each other domain. For more of a domain, search again with domain:."
+        )
+    if by_domain.is_cut:
+        lines.append(
+            "The search stopped at its limit, so other domains may match too. Search again with"
+            " list:, or with -domain: for those that you have seen."
         )
     if results.rephrased:
         lines.append(f"Did you mean {quote(results.rephrased)}?")
     return lines
+
+
+def _describe_domains(by_domain: SearchByDomain, roles: Mapping[str, Role]) -> list[str]:
+    """Return an item for each domain: the user's own matches, other matches, and then the rest."""
+    findings = {}
+    for matches in sorted(by_domain.matched, key=lambda hit: (hit.domain not in roles, -hit.count)):
+        ads = count_ads(matches.count)
+        if matches.is_cut:
+            ads = f"at least {ads}"
+        findings[matches.domain] = f"{ads}, last shown {shown_day(matches.last_shown)}."
+    unknown = {}
+    for domain, reason in by_domain.unmatched.items():
+        if reason is NoMatch.NOT_FOUND:
+            findings[domain] = "no match found in the words that are known."
+        else:
+            unknown[domain] = f"unknown, because {_WHY_UNKNOWN[reason]}."
+
+    extents = services().catalogue.read(read_extents, list(map(DomainName, findings)))
+    for target, extent in extents.items():
+        findings[target.name] += f" {describe_limits(extent)}"
+
+    items = []
+    for domain, finding in (findings | unknown).items():
+        role = f" ({roles[domain]})" if domain in roles else ""
+        items.append(f"- {domain}{role}: {finding}")
+    return items
 
 
 def _describe_name_limit(results: Results) -> str:

@@ -13,7 +13,7 @@ what a search may have missed. In its queries, `OFFSET 0` forces one index look-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from string.templatelib import Template
-from typing import Any
+from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Row
 
@@ -49,16 +49,29 @@ type _Criteria = Mapping[str, str | Sequence[str]]
 `_criterion_sql` lists the keys. "words" has a `tsquery`, and the others are `ResolvedFilters`."""
 
 
+class AdKey(NamedTuple):
+    """The primary key of a stored ad."""
+
+    domain: str
+    advertiser_id: str
+    creative_id: str
+
+
 @dataclass(frozen=True, slots=True)
 class AdHits:
     """The ads that match a search."""
 
     ads: Sequence[StoredAd] = ()
     """The most recently shown matches."""
-    count: int = 0
-    """The number of matches, capped at `MAX_MATCHES`."""
+    keys: Sequence[AdKey] = ()
+    """All matches, up to `MAX_MATCHES`."""
     is_cut: bool = False
     """Whether there may be more than were counted."""
+
+    @property
+    def count(self) -> int:
+        """The number of matches, capped at `MAX_MATCHES`."""
+        return len(self.keys)
 
 
 def find_ads(
@@ -74,17 +87,16 @@ def find_ads(
         matches = _find_matches(connection, search, max_matches)
     is_cut = len(matches) >= max_matches
     if IN_TEXT not in search.filters:
-        return AdHits(_read_newest(connection, matches, count), len(matches), is_cut)
+        return AdHits(read_newest(connection, matches, count), matches, is_cut)
 
     # The `in:text` filter is applied in Python, so all matches have to be loaded for it.
-    all_ads = _read_newest(connection, matches, max_matches)
+    all_ads = read_newest(connection, matches, max_matches)
     ads = [stored for stored in all_ads if ad_text_matches(stored, search)]
-    return AdHits(ads[:count], len(ads), is_cut)
+    keys = [AdKey(hit.domain.name, hit.ad.advertiser_id, hit.ad.creative_id) for hit in ads]
+    return AdHits(ads[:count], keys, is_cut)
 
 
-def _find_matches(
-    connection: Connection, search: SearchWords, max_matches: int
-) -> Sequence[Row[Any]]:
+def _find_matches(connection: Connection, search: SearchWords, max_matches: int) -> Sequence[AdKey]:
     """Return the keys of up to `max_matches` ads that match, in no order."""
     resolved = filters.resolve_filters(connection, search)
     conditions = _matches_content_sql(_criteria(search, resolved))
@@ -102,13 +114,13 @@ def _find_matches(
 
 def _confirm_matches(
     candidates: Sequence[Row[Any]], search: SearchWords, max_matches: int
-) -> Sequence[Row[Any]]:
-    matches: list[Row[Any]] = []
-    for candidate in candidates:
+) -> Sequence[AdKey]:
+    matches: list[AdKey] = []
+    for domain, advertiser_id, creative_id, texts_to_test in candidates:
         if len(matches) == max_matches:
             break
-        if candidate.texts_to_test is None or search.matches_texts(candidate.texts_to_test):
-            matches.append(candidate)
+        if texts_to_test is None or search.matches_texts(texts_to_test):
+            matches.append(AdKey(domain, advertiser_id, creative_id))
     return matches
 
 
@@ -142,13 +154,13 @@ def _read_candidates(
     return run_sql(connection, query).all()
 
 
-def _read_newest(connection: Connection, matches: Sequence[Row[Any]], count: int) -> list[StoredAd]:
+def read_newest(connection: Connection, matches: Sequence[AdKey], count: int) -> list[StoredAd]:
     """Load the `count` most recently shown ads among the matches."""
     if not matches:
         return []
-    domains = [row.domain for row in matches]
-    advertisers = [row.advertiser_id for row in matches]
-    creatives = [row.creative_id for row in matches]
+    domains = [key.domain for key in matches]
+    advertisers = [key.advertiser_id for key in matches]
+    creatives = [key.creative_id for key in matches]
     # One row per ad. The content is joined only to the newest ads, which must be named `selected`.
     query = t"""
         SELECT selected.*, advertisers.name, {CONTENT_COLUMNS}
