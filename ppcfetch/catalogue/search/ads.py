@@ -116,11 +116,11 @@ def _confirm_matches(
     candidates: Sequence[Row[Any]], search: SearchWords, max_matches: int
 ) -> Sequence[AdKey]:
     matches: list[AdKey] = []
-    for domain, advertiser_id, creative_id, texts_to_test in candidates:
+    for candidate in candidates:
         if len(matches) == max_matches:
             break
-        if texts_to_test is None or search.matches_texts(texts_to_test):
-            matches.append(AdKey(domain, advertiser_id, creative_id))
+        if candidate.texts_to_test is None or search.matches_texts(candidate.texts_to_test):
+            matches.append(AdKey(candidate.domain, candidate.advertiser_id, candidate.creative_id))
     return matches
 
 
