@@ -1,7 +1,7 @@
 """The builds of PostgreSQL and Valkey (or Redis) on which the tests run.
 
 They are chosen as for `ppcfetch up`, except that PostgreSQL must have its client programs, and the
-major version that wrote `schema.sql`. If micromamba is on the PATH, `make` first runs this module,
+major version that wrote `schema.sql`. If micromamba is installed, `make` first runs this module,
 which fetches a missing server from conda-forge.
 """
 
