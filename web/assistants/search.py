@@ -73,8 +73,9 @@ def _describe_matches(results: Results, by_domain: SearchByDomain) -> list[str]:
     if not results.search.is_specific:
         return ["No ads were searched, because the query has no word, domain: or list:."]
     hits = results.ads
-    matches = count_ads(sum(domain_matches.count for domain_matches in by_domain.matched))
-    if hits.is_cut:
+    match_count = sum(domain_matches.count for domain_matches in by_domain.matched)
+    matches = count_ads(match_count)
+    if any(domain_matches.is_cut for domain_matches in by_domain.matched):
         matches = f"at least {matches}"
     lines = [f"Found {matches} among the domains that were checked on this site."]
 
@@ -83,7 +84,7 @@ def _describe_matches(results: Results, by_domain: SearchByDomain) -> list[str]:
         lines.append(f"Words are known for {number(known)} of {count_ads(searched)} searched.")
     else:
         lines.append("Only ads whose words have been read are searched.")
-    if hits.count > len(hits.ads):
+    if match_count > len(hits.ads):
         lines.append(
             f"Only the {number(len(hits.ads))} most recently shown are listed with their words, and"
             " one ad of each other domain. For more of a domain, search again with domain:."

@@ -235,15 +235,10 @@ def read_gaps(
 
     With `is_cut`, the results already say that there are more than were counted.
     """
+    if not is_cut and has_untested_candidates(connection, search, resolved):
+        note = _("Only {} ads with these words were looked at. Add a word or a filter.")
+        yield note.format(number(MAX_CANDIDATE_ADS))
     criteria = _criteria(search, resolved)
-    # Exclusions, signs (%, €) and phrases are tested on a limited number of candidates.
-    has_phrase = any(len(phrase) > 1 for phrase in search.phrases)
-    needs_text_test = search.excluded or signs_in(search.typed) or has_phrase
-    if needs_text_test and not is_cut:
-        candidates = _count_searchable(connection, criteria, resolved)
-        if candidates.ads >= MAX_CANDIDATE_ADS:
-            note = _("Only {} ads with these words were looked at. Add a word or a filter.")
-            yield note.format(number(MAX_CANDIDATE_ADS))
     if _COUNTRY_FILTERS & criteria.keys():
         counts = _count_searchable(connection, _without_countries(criteria), resolved)
         if counts.with_countries < counts.ads:
@@ -251,6 +246,18 @@ def read_gaps(
                 "Countries are known for {} of the {} ads looked at. They are collected only when"
                 " somebody asks on the page of a domain or an ad, or the operator has chosen some."
             ).format(number(counts.with_countries), number(counts.ads))
+
+
+def has_untested_candidates(
+    connection: Connection, search: SearchWords, resolved: filters.ResolvedFilters
+) -> bool:
+    """Return whether a search may stop at `MAX_CANDIDATE_ADS`, however few of them match."""
+    # Only exclusions, signs (%, €) and phrases need a test of the candidates' text.
+    has_phrase = any(len(phrase) > 1 for phrase in search.phrases)
+    if not (search.excluded or signs_in(search.typed) or has_phrase):
+        return False
+    candidate_count: int = _count_searchable(connection, _criteria(search, resolved), resolved).ads
+    return candidate_count >= MAX_CANDIDATE_ADS
 
 
 def _estimate_rows_to_count(connection: Connection) -> float:

@@ -14,7 +14,13 @@ from enum import Enum, auto
 
 from sqlalchemy import Connection
 
-from ppcfetch.catalogue.search.ads import AdHits, AdKey, find_ads, read_gaps, read_newest
+from ppcfetch.catalogue.search.ads import (
+    AdHits,
+    AdKey,
+    find_ads,
+    has_untested_candidates,
+    read_newest,
+)
 from ppcfetch.catalogue.search.filters import resolve_filters
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.catalogue.views import StoredAd
@@ -68,19 +74,20 @@ def sum_up_by_domain(connection: Connection, search: SearchWords, hits: AdHits) 
     """Count by domain the `hits` of a search, and look for the domains that they crowded out."""
     filters = resolve_filters(connection, search)
     scope = {name for name in filters.values.get("domain", ()) if filters.allows("domain", name)}
-    matched = _count_by_domain(connection, hits)
+    is_cut = hits.is_cut or has_untested_candidates(connection, search, filters)
+    matched = _count_by_domain(connection, hits.keys, is_cut=is_cut)
     remaining = scope - {matches.domain for matches in matched}
 
-    is_cut = hits.is_cut
     for _repeat in range(MAX_REPEATS):
-        if not (is_cut and remaining):
+        # Without a domain to leave out, the search would stop at the same place again.
+        if not (is_cut and remaining and matched):
             break
         narrowed = replace(search, listed=sorted(remaining))
         further_hits = find_ads(connection, narrowed, count=0)
-        matched += _count_by_domain(connection, further_hits)
+        filters = resolve_filters(connection, narrowed)
+        is_cut = further_hits.is_cut or has_untested_candidates(connection, narrowed, filters)
+        matched += _count_by_domain(connection, further_hits.keys, is_cut=is_cut)
         remaining -= {matches.domain for matches in matched}
-        gaps = read_gaps(connection, narrowed, resolve_filters(connection, narrowed))
-        is_cut = further_hits.is_cut or any(gaps)
     if scope and not remaining:
         is_cut = False
 
@@ -94,10 +101,12 @@ def sum_up_by_domain(connection: Connection, search: SearchWords, hits: AdHits) 
     )
 
 
-def _count_by_domain(connection: Connection, hits: AdHits) -> list[DomainMatches]:
-    if not hits.keys:
+def _count_by_domain(
+    connection: Connection, keys: Sequence[AdKey], *, is_cut: bool
+) -> list[DomainMatches]:
+    if not keys:
         return []
-    domains, advertisers, creatives = map(list, zip(*hits.keys, strict=True))
+    domains, advertisers, creatives = map(list, zip(*keys, strict=True))
     # One row per domain, with the key of its most recently shown match.
     select_newest = t"""
         SELECT DISTINCT ON (leads_to) leads_to, count(*) OVER (PARTITION BY leads_to) AS ads,
@@ -123,7 +132,7 @@ def _count_by_domain(connection: Connection, hits: AdHits) -> list[DomainMatches
     matched = []
     for row in run_sql(connection, select_newest):
         newest = AdKey(row.domain, row.advertiser_id, row.creative_id)
-        matched.append(DomainMatches(row.leads_to, row.ads, hits.is_cut, row.last_shown, newest))
+        matched.append(DomainMatches(row.leads_to, row.ads, is_cut, row.last_shown, newest))
     return matched
 
 

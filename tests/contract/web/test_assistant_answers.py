@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from ppcfetch.archive.ad import AdFormat, TotalRange
-from ppcfetch.catalogue.search.ads import MAX_MATCHES
+from ppcfetch.catalogue.search.ads import MAX_CANDIDATE_ADS, MAX_MATCHES
 from ppcfetch.catalogue.search.by_domain import MAX_REPEATS
 from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.days import archive_day, start_of
@@ -256,6 +256,18 @@ def test_a_search_that_gives_up_calls_the_remaining_domains_unknown(site, assist
 
     assert "other domains may match too" in answer
     assert "unknown, because the search stopped" in line_about(OAK, answer)
+    assert "no match found" not in answer
+
+
+@pytest.mark.proof
+def test_a_search_that_cannot_test_all_ads_for_a_phrase_denies_no_match(site, assistant):
+    store_shop(site, ASH, ["Delivery Is Free"])
+    copy_ads(site, ASH, MAX_CANDIDATE_ADS)
+    store_shop(site, YEW, ["Free Delivery"])
+
+    answer = assistant.ask("search", query=f'"free delivery" list:{make_list(site, YEW, ASH)}')
+
+    assert "unknown, because the search stopped" in line_about(ASH, answer)
     assert "no match found" not in answer
 
 
