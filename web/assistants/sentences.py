@@ -9,6 +9,7 @@ from ppcfetch.catalogue.extent import Extent
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import count_ads
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import day, shown_day
@@ -46,6 +47,8 @@ def describe_checks_before_limits(page: DomainPage) -> str:
     bar = build_bar(page)
     # These bars say more than that ads are missing: how a check goes on, or that ads have vanished.
     has_more_to_say = bar.is_checking or bar.continues_check or bar.state is BarState.SHRUNK
+    if page.last_complete and page.latest and page.latest.state is not CheckState.DONE:
+        has_more_to_say = True  # Only the bar says how it ended, and dates the complete check.
     ended_at = page.latest and page.latest.finished_at
     if has_more_to_say or not (page.extent.is_partial and page.ads and ended_at):
         return bar.spoken
@@ -86,6 +89,8 @@ def describe_limits(extent: Extent, news_cause: str = "") -> str:
         causes.append(news_cause)
 
     sentences = []
+    if extent.known_until:  # This comes first, because a cause may say "since then" or "later".
+        sentences.append(f"Its ads are known until {day(extent.known_until)}, but not later.")
     if causes:
         missing = "ads and news" if news_cause else "ads"
         sentences.append(f"Warning: {missing} may be missing, because {' and '.join(causes)}.")
@@ -94,11 +99,9 @@ def describe_limits(extent: Extent, news_cause: str = "") -> str:
     elif extent.is_lower_bound:
         sentences.append("Its counts are minimums, except that of running ads.")
 
-    if extent.known_until:
-        sentences.append(f"Its ads are known until {day(extent.known_until)}, but not later.")
-    elif causes:
+    if extent.known_until is None and causes:
         sentences.append("For now, its news is unknown.")
-    else:
+    elif extent.known_until is None:
         sentences.append("No check has read all its running ads yet, so its news is unknown.")
     return " ".join(sentences)
 

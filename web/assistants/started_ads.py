@@ -5,7 +5,7 @@ were shown in it, and most of those may be years old. Here it selects ads by the
 """
 
 from collections.abc import Sequence
-from datetime import timedelta
+from datetime import date, timedelta
 
 from ppcfetch.catalogue.ads import newest_ads
 from ppcfetch.catalogue.coverage import StartedAds
@@ -33,9 +33,10 @@ def read_started_outlines(query: DomainQuery) -> list[Outline]:
 
 def describe_started(started: StartedAds, period: Period, extent: Extent) -> str:
     """Return a line such as "Ads that began in this period: 10 (8 text, 2 video)."."""
-    known_until = extent.known_until
-    is_unknown = known_until is None or (period.first is not None and period.first > known_until)
-    count = format_minimum(started.total, is_lower_bound=extent.is_lower_bound or is_unknown)
+    # A period without a last day means "as far as is known", unless it begins later than that.
+    latest_day = period.last or period.first or date.min
+    has_unknown_days = extent.known_until is None or latest_day > extent.known_until
+    count = format_minimum(started.total, is_lower_bound=extent.is_lower_bound or has_unknown_days)
     line = f"Ads that began in this period: {count}"
     if started.total:
         formats = [

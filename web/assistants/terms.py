@@ -25,7 +25,8 @@ _EXPLANATIONS = {
     ),
     r"\bmain offers": (
         "Main offers are the most advertised prices, discounts, trials and perks. They leave out"
-        " advertisers that may not work for the domain, such as voucher sites."
+        " advertisers that are known not to work for the domain, but may include one that is not"
+        " reviewed, such as a voucher site."
     ),
     r"\b(?:client|rival)s?\b": (
         "A client is a domain that the user works for, and a rival competes with a client."

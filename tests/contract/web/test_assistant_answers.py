@@ -145,6 +145,19 @@ def test_a_partly_read_domain_gets_one_caveat(site, assistant):
 
 
 @pytest.mark.proof
+def test_a_partly_read_domain_still_says_that_its_last_check_ended_early(site, assistant):
+    long_ago = NOW - timedelta(days=20)
+    complete = a_fetch(found=1, asked_at=long_ago, started_at=long_ago, finished_at=long_ago)
+    site.store(a_fetch(CheckState.PARTIAL, id=42), complete, ads=[an_ad(1)])
+
+    for tool in ("get_domain", "list_ads"):
+        answer = assistant.ask(tool, domain=DOMAIN.name)
+
+        assert re.search(r"Checked .* ago\. The check of .* ended early\.", answer), tool
+        assert re.search(r"known until .* Warning: ads (and news )?may be missing", answer), tool
+
+
+@pytest.mark.proof
 def test_a_newcomers_offers_are_a_domains_own_only_where_its_list_says_so(site, assistant):
     store_list(site, CLIENT)
     store_rival(site, (OWNER, 6, "Tents From £99", 300, 0), (RESELLER, 4, "Codes: 30% Off", 20, 0))
@@ -155,6 +168,7 @@ def test_a_newcomers_offers_are_a_domains_own_only_where_its_list_says_so(site, 
     this_month = {"list_id": 5, "from": str(archive_day(datetime.now(UTC)) - timedelta(days=29))}
 
     assert "30% Off" in offers("get_domain", domain=SHOP) == offers("get_list", **this_month)
+    assert "may include one that is not reviewed" in assistant.ask("get_domain", domain=SHOP)
     site.run("UPDATE list_domains SET is_rival = false")
     assert offers("get_domain", domain=SHOP) == "Main offers: «Tents From £99»"
     assert offers("get_list", **this_month) == "Main offers: «Tents From £99»"
@@ -319,6 +333,7 @@ def test_one_call_says_which_ads_began_in_a_period(site, assistant):
     assert "period: 0." in ask(shown="new", advertiser="AR1", **period)
     assert "period: 0." in ask(shown="new", format="video", **period)
     assert "period: none found." in ask(shown="new", **{"from": "9999-12-31"})
+    assert "period: at least 3 " in ask(shown="new", **{"from": str(first), "to": "9999-12-31"})
     assert "period: 0." in ask(shown="new", **{"from": "0001-01-01", "to": "0001-01-01"})
 
 
