@@ -11,7 +11,8 @@ from mcp.client.streamable_http import streamable_http_client
 from tests.e2e.test_nginx_downloads import CONFIGURATION, server_of
 from tests.support.servers.daemons import daemons, program
 from tests.support.site import ADA, open_test_site
-from tests.support.waiting import PATIENCE
+from tests.support.source import ROOT
+from tests.support.waiting import PATIENCE, wait_until
 
 pytestmark = pytest.mark.proof
 
@@ -71,3 +72,26 @@ def test_a_key_in_the_address_works_behind_nginx_and_is_in_no_log(deployment, fi
             assert answer.endswith(f"://127.0.0.1:{nginx.port}{path}/domains/{DOMAIN}")
     assert '"route": "/mcp/<key>"' in site.log.read_text("utf-8")
     assert key not in site.log.read_text("utf-8")
+
+
+def test_a_search_for_oauth_puts_no_key_into_the_log_of_the_surrounding_website():
+    ours = (ROOT / "deploy/nginx-path.conf").read_text("utf-8")
+    documents = ("oauth-protected-resource", "oauth-authorization-server", "openid-configuration")
+    with daemons() as prepare:
+        nginx = prepare("nginx")
+        log = nginx.folder / "website.log"
+        server = f"""server {{
+            listen 127.0.0.1:{nginx.port}; access_log {log}; error_log {log};
+            error_page 404 /missing; location = /missing {{ return 404 "Missing"; }}
+            {ours}
+        }}"""
+        conf = nginx.write("conf", CONFIGURATION.format(server=server))
+        nginx.start(program("nginx"), "-p", nginx.folder, "-e", "stderr", "-c", conf)
+
+        paths = [f"/.well-known/{document}/ads/mcp/SECRET" for document in documents]
+        for path in (*paths, "/last-page"):
+            url = f"http://127.0.0.1:{nginx.port}{path}"
+            assert httpx2.get(url, trust_env=False, timeout=PATIENCE).status_code == 404
+
+        wait_until(lambda: "GET /last-page" in log.read_text("utf-8"), describe="a page is logged")
+        assert "SECRET" not in log.read_text("utf-8")
