@@ -28,6 +28,7 @@ import os
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -53,6 +54,13 @@ from tests.support.servers.chosen import (
 )
 from tests.support.servers.embedded import Databases, flush, heal, libpq, short_folder, tune
 from tests.support.templates import share_compiled_templates
+from tests.support.tiers import (
+    has_only_proofs,
+    is_only_a_proof,
+    is_quick_run,
+    mark_tier,
+    require_named_cases,
+)
 from tests.support.waiting import wait_until
 
 _TESTS = Path(__file__).parent
@@ -98,8 +106,7 @@ class _GroupedFiles(LoadFileScheduling):
 
     def _split_scope(self, nodeid: str) -> str:
         file = super()._split_scope(nodeid)
-        is_quick_run = self.config.getoption("markexpr") == "quick or not proof"
-        if is_quick_run and file.startswith(("tests/e2e/", "tests/browser/")):
+        if is_quick_run(self.config) and file.startswith(("tests/e2e/", "tests/browser/")):
             return "real processes"
         return "short leases" if file.endswith(_SHORT_LEASES) else file
 
@@ -116,15 +123,45 @@ def pytest_configure(config: pytest.Config) -> None:
     config.option.allow_unix_socket = True
 
 
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Spare `make test` the import of files from which it would run nothing."""
+    if is_quick_run(config) and collection_path.match("test_*.py"):
+        if has_only_proofs(collection_path):
+            return True
+    return None  # Other hooks decide.
+
+
+@pytest.hookimpl(tryfirst=True, specname="pytest_pycollect_makeitem")
+def pytest_leave_out_proofs(collector: pytest.Module, name: str, obj: object) -> list | None:
+    """Spare `make test` the making of cases that it would leave out."""
+    if name.startswith("test_") and is_quick_run(collector.config):
+        if is_only_a_proof(collector, obj):
+            return []
+    return None  # pytest makes the cases.
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem(collector: pytest.Module) -> Iterator[None]:
+    """Check the cases that a test's marks name.
+
+    A file that was named on the command line runs whole, and may be given other seeds.
+    """
+    cases = yield
+    if cases and isinstance(cases, list) and not collector.session.isinitpath(collector.path):
+        require_named_cases(cases)
+    return cases
+
+
 @pytest.hookimpl(wrapper=True, tryfirst=True)  # before ``-m`` chooses by these marks
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> Iterator[None]:
-    """Mark each test with its layer, which is its folder, and forbid sockets in some layers.
+    """Mark each test with its tier and its layer, and forbid sockets in some layers.
 
     Then move slow layers and the longest files to the front, so that short tests are left for the
     end and all test processes finish at about the same time.
     """
     for item in items:
-        layer = item.path.relative_to(_TESTS).parts[0]
+        mark_tier(item)
+        layer = _layer_of(item.path)
         item.add_marker(getattr(pytest.mark, layer))
         if layer in _LAYERS_WITHOUT_SOCKETS:
             item.add_marker(pytest.mark.disable_socket)
@@ -132,11 +169,13 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> Iterator[None]:
             item.add_marker(pytest.mark.allow_hosts(_LOOPBACK))
     yield
     items.sort(
-        key=lambda item: (
-            item.path.name not in _LONGEST,
-            _SLOW_LAYERS.index(item.path.relative_to(_TESTS).parts[0]),
-        )
+        key=lambda item: (item.path.name not in _LONGEST, _SLOW_LAYERS.index(_layer_of(item.path)))
     )
+
+
+@cache
+def _layer_of(file: Path) -> str:
+    return file.relative_to(_TESTS).parts[0]
 
 
 @pytest.hookimpl(wrapper=True)

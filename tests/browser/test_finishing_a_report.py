@@ -11,7 +11,6 @@ from tests.contract.web.test_competitor_report import FORM
 from tests.contract.web.test_current_offers import SHOP, store_shop
 from tests.contract.web.test_offers import GONE, RIVAL, store_agency
 from tests.contract.web.test_report_edits import RANGE
-from tests.support.tiers import first_only
 
 pytestmark = pytest.mark.proof
 
@@ -68,7 +67,7 @@ def edit(page):
     page.get_by_label("Comment").fill("Hold prices")
 
 
-@pytest.mark.parametrize("has_scripts", first_only([True, False]), ids=["scripts", "no scripts"])
+@pytest.mark.parametrize("has_scripts", [True, False], ids=["scripts", "no scripts"])
 def test_the_form_the_paper_and_the_link_say_the_same(open_form, window, has_scripts):
     page, client = open_form(has_scripts=has_scripts), window()
     edit(page)

@@ -138,7 +138,6 @@ def test_the_fetch_command_waits_and_returns_the_right_exit_code(deployment: Dep
     assert "were incomplete or malformed" in deployment.run("explain", "ads-101.example")[1]
 
 
-@pytest.mark.proof
 def test_a_check_whose_list_broke_off_never_claims_all_ads(deployment):
     domain = "ads-750.example"
     deployment.behave(domain=domain, fault="list_without_cursor")

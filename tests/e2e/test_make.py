@@ -19,7 +19,6 @@ import pytest
 from tests.support.programs import require
 from tests.support.pythons import path_without_python
 from tests.support.source import ROOT
-from tests.support.tiers import first_only
 from tests.support.waiting import wait_until
 
 FILES = (
@@ -284,7 +283,8 @@ def test_an_environment_of_another_folder_or_python_is_made_again(checkout, chan
     assert not (folder / ".venv/dev.stamp").exists()
 
 
-@pytest.mark.parametrize("change", first_only([renamed, python_upgraded, python_removed]))
+@pytest.mark.quick_cases("renamed")
+@pytest.mark.parametrize("change", [renamed, python_upgraded, python_removed])
 def test_an_environment_that_make_has_only_installed_into_is_never_emptied(checkout, change):
     install_stand_in(checkout, "")
     (checkout / ".venv/creating.stamp").rename(checkout / ".venv/notes.txt")

@@ -23,7 +23,7 @@ from tests.e2e.successors import (
     wait_for_takeover,
 )
 from tests.support.servers.embedded import heal
-from tests.support.tiers import IS_SOAK, first_only, sample
+from tests.support.tiers import IS_SOAK, sample
 from tests.support.waiting import wait_until
 
 AN_HOUR = {"PPCFETCH_LEASE_SECONDS": "3600"}
@@ -85,7 +85,8 @@ def let_pass(seconds):
     wait_until(lambda: monotonic() > until, describe="the fault has lasted", timeout=seconds + 60)
 
 
-@pytest.mark.parametrize("pool", first_only(REASONS))
+@pytest.mark.quick_cases("interactive")
+@pytest.mark.parametrize("pool", REASONS)
 def test_a_killed_workers_job_goes_on_without_waiting_for_its_lease(deployment, pool):
     holder, other = begin(deployment, pool)
 

@@ -20,7 +20,7 @@ PROMISE = re.compile(r"in a moment|in about|(Done|start) within|again in")
     ("broken", "cause"),
     [
         ("PPCFETCH_ARCHIVE_URL", "cannot be reached, or gives no usable response"),
-        pytest.param("PPCFETCH_PROXIES", "because our proxies fail", marks=pytest.mark.proof),
+        ("PPCFETCH_PROXIES", "because our proxies fail"),
     ],
 )
 def test_every_waiting_page_names_an_outage_until_the_archive_answers(deployment, broken, cause):

@@ -29,7 +29,6 @@ from ppcfetch.errors import (
 )
 from ppcfetch.settings import Settings
 from tests.support.archives.emulated import NOW, behave, running_emulator, truth
-from tests.support.tiers import first_only
 
 BUSY = Query(DomainName("ads-2350.example"))
 CONTROL = DomainName.parse(Settings.model_fields["archive_control_domain"].default)
@@ -135,9 +134,8 @@ def written(moment: datetime | None) -> str | None:
     return moment.isoformat(timespec="microseconds") if moment else None
 
 
-@pytest.mark.parametrize(
-    "domain", first_only([BUSY.domain.name, *(company.domain for company in COMPANIES)], 2)
-)
+@pytest.mark.quick_cases("ads-2350.example", "bluebird-bakery.example")
+@pytest.mark.parametrize("domain", [BUSY.domain.name, *(company.domain for company in COMPANIES)])
 def test_a_check_finds_every_ad_as_it_is(
     emulator: EmulatorServer, archive: ArchiveClient, domain: str
 ) -> None:

@@ -19,7 +19,6 @@ from ppcfetch.archive.verify import (
 )
 from ppcfetch.archive.wire.names import read_suggestions
 from tests.support.archives.emulated import NOW, running_emulator
-from tests.support.tiers import first_only
 
 pytestmark = pytest.mark.proof
 
@@ -96,7 +95,7 @@ def test_every_line_has_a_fault_that_breaks_it() -> None:
     assert {line.name for line in ARCHIVE_PROBES} == {name for _, _, name in BROKEN}
 
 
-@pytest.mark.parametrize("case", first_only(BROKEN, 6), ids="-".join)
+@pytest.mark.parametrize("case", BROKEN, ids="-".join)
 def test_a_fault_breaks_exactly_one_line(emulator: EmulatorServer, case) -> None:
     kind, fault, name = case
     emulator.calls.behave_well()

@@ -8,7 +8,6 @@ import pytest
 from ppcfetch.infrastructure.local_servers import choice
 from ppcfetch.wiring.foreign_files import refuse_foreign_files
 from ppcfetch.wiring.local_stack import free_port
-from tests.support.tiers import first_only
 
 CASES = [
     ("up", "valkey/valkey.conf"),
@@ -25,7 +24,8 @@ def put(file, content="mine"):
     return file
 
 
-@pytest.mark.parametrize("case", first_only(CASES))
+@pytest.mark.quick_cases("case0")
+@pytest.mark.parametrize("case", CASES)
 def test_a_folder_with_our_names_is_refused_and_left_as_it_is(tmp_path, case):
     command, name = case
     file = put(tmp_path / "var" / name)

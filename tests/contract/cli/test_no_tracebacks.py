@@ -6,7 +6,6 @@ import pytest
 
 from ppcfetch.errors import PpcFetchError
 from tests.contract.cli.commands_rig import Commands
-from tests.support.tiers import first_only
 
 COMMANDS = [
     "backup /nowhere/copy", "consumers list", "dead list", "dead retry 1", "doctor", "explain 1",
@@ -30,7 +29,8 @@ def without_redis(commands: Commands, _empty: str) -> None:
     commands.redis_url = "redis://127.0.0.1:1/0"
 
 
-@pytest.mark.parametrize("spoil", first_only([without_tables, without_rights, without_redis]))
+@pytest.mark.quick_cases("without_tables")
+@pytest.mark.parametrize("spoil", [without_tables, without_rights, without_redis])
 def test_no_command_ends_with_a_traceback(
     commands: Commands, empty_database_url: str, spoil: Callable[[Commands, str], None]
 ) -> None:

@@ -23,7 +23,6 @@ from tests.support.archives.sources import (
     set_plan,
 )
 from tests.support.servers import proxies
-from tests.support.tiers import first_only
 
 DOMAIN, SMALL = "ads-150.example", "ads-3.example"
 FAILURES = [
@@ -89,7 +88,10 @@ def recorder(commands, emulator, tmp_path):
     return made
 
 
-@pytest.mark.parametrize("case", first_only(FAILURES, 3), ids=lambda case: "-".join(case[:2]))
+@pytest.mark.quick_cases(
+    "google-captcha_redirect", "searchapi-quoted_request", "serpapi-renamed_ads"
+)
+@pytest.mark.parametrize("case", FAILURES, ids=lambda case: "-".join(case[:2]))
 def test_a_failure_is_recorded_read_and_replayed(recorder, case):
     source, fault, status, advice = case
     recorder.use(source, fault=fault, after_calls=1)
@@ -145,7 +147,8 @@ def test_only_an_option_allows_a_twenty_first_request(recorder):
     assert "the recording has no response" in beyond["exchanges"][-1]["response"]["body"]
 
 
-@pytest.mark.parametrize("source", first_only(REAL_SOURCES, 1))
+@pytest.mark.quick_cases("google")
+@pytest.mark.parametrize("source", REAL_SOURCES)
 def test_an_advertiser_is_replayed_under_its_new_id(recorder, source):
     recorder.use(source)
     advertiser = advertiser_of("solo-3.example")

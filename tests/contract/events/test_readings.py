@@ -8,7 +8,6 @@ from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news_kinds import CopyChangeKind
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows
-from tests.support.tiers import first_only
 
 pytestmark = pytest.mark.proof
 
@@ -80,7 +79,7 @@ def test_an_old_price_returns_although_a_reseller_still_shows_the_lower_one(shop
     assert major_moves(shop)[-1][1:] == ("Tents From $80", "Tents From $60")
 
 
-@pytest.mark.parametrize("last_day", first_only([-33, -24, -23, -22, -20]))
+@pytest.mark.parametrize("last_day", [-33, -24, -23, -22, -20])
 @pytest.mark.parametrize("later", [None, -19, -8, -7, -3, -2, 0])
 def test_a_check_notes_every_ad_that_has_stopped_or_resumed(shop, last_day, later):
     for day in (-21, -20):

@@ -36,7 +36,6 @@ from tests.contract.cli.commands_rig import NOWHERE, Commands
 from tests.contract.database_rig import LEASE, MOMENT, RealRig
 from tests.support.servers.embedded import libpq
 from tests.support.site import open_test_site
-from tests.support.tiers import first_only
 
 DOMAIN = "shop.example"
 HOUR = timedelta(hours=1)
@@ -290,7 +289,8 @@ FACTS = {
 """For each fault, the cause or remedy that each instrument must name."""
 
 
-@pytest.mark.parametrize("happen", first_only(FACTS, 2))
+@pytest.mark.quick_cases("forget_database", "silence_archive")
+@pytest.mark.parametrize("happen", FACTS)
 def test_every_instrument_names_the_fault(
     database_url: str, redis_url: str, happen: Callable[[Scene], None]
 ) -> None:

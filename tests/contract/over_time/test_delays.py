@@ -23,6 +23,7 @@ pytestmark = pytest.mark.proof
 MOSTLY_RUNNING = SteadyShop(450, 1)
 
 
+@pytest.mark.quick_cases("the top does not")
 @pytest.mark.parametrize(
     ("after", "pause", "extra", "is_minimum"),
     [
@@ -30,7 +31,7 @@ MOSTLY_RUNNING = SteadyShop(450, 1)
         # minutes. tests/unit/checks/paging/test_notes.py tests the exact limit.
         (1, timedelta(seconds=30), 0, False),
         (1, HOUR / 2, 1, False),
-        pytest.param(1, 17 * DAY, 1, True, marks=pytest.mark.quick),
+        (1, 17 * DAY, 1, True),
         (6, 17 * DAY, 0, False),
     ],
     ids=["prompt", "the top reaches back", "the top does not", "beyond the running ads"],

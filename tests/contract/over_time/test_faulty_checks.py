@@ -12,7 +12,7 @@ from ppcfetch.days import RECENT_PERIOD, archive_day, end_of
 from ppcfetch.domains.domain_name import DomainName
 from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.steady_shop import MORNING, SteadyShop, shop_ad
-from tests.support.tiers import first_only, sample
+from tests.support.tiers import sample
 
 CHANGING_ADS = tuple(
     shop_ad(500 + age, MORNING.date() - (age + 19) * DAY, MORNING.date() - age * DAY)
@@ -89,7 +89,13 @@ FAULT_CASES = [
 ]
 
 
-@pytest.mark.parametrize("case", first_only(FAULT_CASES, 4), ids=str)
+@pytest.mark.quick_cases(
+    "('empty_object', 'provider', 0)",
+    "('list_without_cursor', 'provider', 0)",
+    "('list_without_results', 'provider', 0)",
+    "('missing_dates', 'provider', 0)",
+)
+@pytest.mark.parametrize("case", FAULT_CASES, ids=str)
 def test_a_fault_at_any_page(checker_of, case):
     fault, source, seed = case
     random = Random(f"{fault} {source} {seed}")
@@ -129,7 +135,13 @@ RETRY_STARTS = {
 RETRY_CASES = [(fault, start, seed) for seed in ROUNDS for fault in GAPS for start in RETRY_STARTS]
 
 
-@pytest.mark.parametrize("case", first_only(RETRY_CASES, 4), ids=str)
+@pytest.mark.quick_cases(
+    "('empty_object', 'new, large', 0)",
+    "('list_without_results', 'known', 0)",
+    "('list_without_results', 'new, large', 0)",
+    "('list_without_results', 'new, small', 0)",
+)
+@pytest.mark.parametrize("case", RETRY_CASES, ids=str)
 def test_a_user_retries_at_any_moment(checker_of, case):
     """The fault ends within a day. After that, an archive that keeps to its answer is believed."""
     fault, start, _seed = case
@@ -163,7 +175,10 @@ PAUSE_CASES = [
 ]
 
 
-@pytest.mark.parametrize("case", first_only(PAUSE_CASES, 2), ids=str)
+@pytest.mark.quick_cases(
+    "(datetime.timedelta(days=90), 'emulator', 0)", "(datetime.timedelta(days=90), 'provider', 0)"
+)
+@pytest.mark.parametrize("case", PAUSE_CASES, ids=str)
 def test_a_pause_at_any_page(checker_of, case):
     pause, source, seed = case
     random = Random(f"{pause} {source} {seed}")

@@ -21,10 +21,11 @@ def show_only(checker, count, withheld=0):
     checker.show(ads[:count], withheld)
 
 
+@pytest.mark.quick_cases("emulator-empty_object", "searchapi-empty_object")
 @pytest.mark.parametrize(
     "fault",
     [
-        pytest.param({"fault": "empty_object", "after_calls": 3}, marks=pytest.mark.quick),
+        {"fault": "empty_object", "after_calls": 3},
         NO_RESULTS,
         NO_CURSOR,
         {"fault": "repeat_cursor", "after_calls": 2},

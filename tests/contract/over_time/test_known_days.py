@@ -242,7 +242,8 @@ def test_a_week_with_only_minor_news_says_until_when_it_is_known(start):
     assert f"This covers what Google had listed by {short(rival.known_until)}" in texts["e-mail"]
 
 
-@pytest.mark.parametrize("fault", [pytest.param("refused", marks=pytest.mark.quick), "broken"])
+@pytest.mark.quick_cases("refused")
+@pytest.mark.parametrize("fault", ["refused", "broken"])
 def test_a_report_says_that_a_failing_rival_is_known_only_until_its_last_good_check(start, fault):
     rival = Rival.start(start)
     readers, known_day = rival.readers, f"{rival.known_until:%-d %B}"

@@ -19,7 +19,6 @@ from tests.contract import pages_rig
 from tests.contract.over_time.year.doors import mark_as_read
 from tests.contract.over_time.year.installation import DEFAULTS, Person
 from tests.contract.over_time.year.model import Ad, id_of
-from tests.support.tiers import first_only
 
 pytestmark = pytest.mark.proof
 
@@ -89,7 +88,7 @@ def ada(product):
     return Follower(product)
 
 
-@pytest.mark.parametrize("frequency", first_only([Frequency.AT_ONCE, Frequency.DAILY]))
+@pytest.mark.parametrize("frequency", [Frequency.AT_ONCE, Frequency.DAILY])
 @pytest.mark.parametrize("order", [(OLD, NEW), (NEW, OLD)], ids=["the new ad", "an older ad"])
 def test_a_wording_is_told_once_when_an_ad_is_read_a_day_late(product, frequency, order):
     product.begin(DEFAULTS)

@@ -59,10 +59,11 @@ def places(readers, *, is_checked_again=False):
     return {place: plain(text) for place, text in texts.items()}
 
 
+@pytest.mark.quick_cases("among running ads")
 @pytest.mark.parametrize(
     ("produce", "shop", "sentence"),
     [
-        pytest.param(broke_off_twice, MOSTLY_RUNNING, NO_OFFERS, marks=pytest.mark.quick),
+        (broke_off_twice, MOSTLY_RUNNING, NO_OFFERS),
         (broke_off_twice, MOSTLY_OLD, NO_NEWS + BREAKS_OFF),
         (
             held_up_after_a_complete_check,

@@ -48,7 +48,8 @@ def assert_running_ads(site, count):
     assert site.postgres.run("SELECT running_ads FROM domain_activity") == [(count,)]
 
 
-@pytest.mark.parametrize("length", [2 * HOUR, pytest.param(17 * DAY, marks=pytest.mark.quick)])
+@pytest.mark.quick_cases("length1")
+@pytest.mark.parametrize("length", [2 * HOUR, 17 * DAY])
 def test_a_first_check_that_has_read_the_running_ads_rereads_nothing(site, length):
     allow(site, 2)
     wait(site, length)

@@ -298,14 +298,8 @@ def claimed_endings(readers):
     return {name: claims for name, claims in found.items() if claims}
 
 
-@pytest.mark.parametrize(
-    "state",
-    [
-        pytest.param(state, marks=[pytest.mark.quick] if state.produce is held_up else [])
-        for state in STATES
-    ],
-    ids=str,
-)
+@pytest.mark.quick_cases("held up, mostly running ads")
+@pytest.mark.parametrize("state", STATES, ids=str)
 def test_every_reader_says_the_same(start, state):
     readers = Readers(start, state.produce, state.shop, ceiling=state.ceiling)
     stored, has_chart = readers.checker.count, state.reason != "unfinished"

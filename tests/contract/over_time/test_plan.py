@@ -25,7 +25,6 @@ from tests.support.archives.sources import (
     set_plan,
     settings_for,
 )
-from tests.support.tiers import first_only
 
 pytestmark = pytest.mark.proof
 
@@ -44,7 +43,7 @@ def test_a_provider_closes_registration_and_asks_before_long_checks(monkeypatch)
     assert (Settings().registration, Settings().ask_above_pages) == ("open", 3)
 
 
-@pytest.mark.parametrize("source", first_only(PROVIDERS))
+@pytest.mark.parametrize("source", PROVIDERS)
 def test_a_used_up_plan_holds_checks_in_their_order_until_it_renews(start, source):
     site = start(source, per_month=250, left=2, renews_on=RENEWAL)
     assert "about to run out" in site.alarms()["plan_low"]
@@ -69,7 +68,7 @@ def test_a_used_up_plan_holds_checks_in_their_order_until_it_renews(start, sourc
     assert ([row.domain for row in ended], site.alarms()) == (domains, {})
 
 
-@pytest.mark.parametrize("source", first_only(PROVIDERS))
+@pytest.mark.parametrize("source", PROVIDERS)
 @pytest.mark.parametrize(
     ("fault", "on_page", "in_doctor"),
     [

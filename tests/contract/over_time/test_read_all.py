@@ -15,7 +15,6 @@ from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.shops import Account
 from tests.contract.over_time.test_watches import ASKS_AT_3, SHOP, grow, live
 from tests.contract.over_time.year.installation import Person
-from tests.support.tiers import first_only
 
 pytestmark = pytest.mark.proof
 
@@ -83,18 +82,15 @@ def most_searches(site):
 
 @pytest.mark.parametrize(
     "begin",
-    first_only(
-        [
-            on_its_page,
-            in_the_inbox,
-            with_a_new_list,
-            with_a_list_s_rhythm,
-            with_a_brand_alert,
-            by_api,
-            after_an_import_command,
-        ],
-        2,
-    ),
+    [
+        on_its_page,
+        in_the_inbox,
+        with_a_new_list,
+        with_a_list_s_rhythm,
+        with_a_brand_alert,
+        by_api,
+        after_an_import_command,
+    ],
 )
 def test_however_a_watch_begins_its_watcher_is_asked_once_and_nobody_else_can_agree(site, begin):
     ben = Person(site.site, "ben", operator=False)
@@ -113,9 +109,7 @@ def test_however_a_watch_begins_its_watcher_is_asked_once_and_nobody_else_can_ag
     assert site.agree() == {}
 
 
-@pytest.mark.parametrize(
-    "running", first_only([50, 700]), ids=["few run", "more run than can be read"]
-)
+@pytest.mark.parametrize("running", [50, 700], ids=["few run", "more run than can be read"])
 def test_until_then_a_stranger_among_the_newest_ads_is_told_and_nothing_false(site, running):
     site.shops[SHOP] = [Account(850, running)]
     site.subscribe()

@@ -8,12 +8,11 @@ from ppcfetch.watches.budget.debts import read_recent_requests
 from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.shops import Account
 from tests.contract.over_time.year.installation import Person
-from tests.support.tiers import first_only
 
 SHOP = "shop.example"
 ADDRESS = f"/domains/{SHOP}"
 PER_DAY = 400
-SOURCES = first_only(["serpapi", "google"])
+SOURCES = ["serpapi", "google"]
 
 
 def create_list(person, refresh=""):
@@ -110,6 +109,7 @@ def test_a_queued_read_all_reserves_a_page_and_revives_no_expired_charge(start, 
     assert shop.read_for_each(checks_left) == [PER_DAY, PER_DAY - 1, PER_DAY]
 
 
+@pytest.mark.quick_cases("serpapi")
 @pytest.mark.parametrize("source", SOURCES)
 def test_a_watcher_gets_a_new_check_after_another_has_left(start, source):
     shop = SharedShop(start, source, 550)
@@ -123,7 +123,8 @@ def test_a_watcher_gets_a_new_check_after_another_has_left(start, source):
     assert shop.used() == [4 if source == "google" else 5, shop.pages() - 4, 0]
 
 
-@pytest.mark.parametrize("deletes_list", first_only([True, False]))
+@pytest.mark.quick_cases("True")
+@pytest.mark.parametrize("deletes_list", [True, False])
 def test_a_visit_starts_a_check_a_day_after_a_list_was_cancelled(start, deletes_list):
     shop = SharedShop(start, "google", 550)
     ada, ben, cy = shop.people

@@ -16,7 +16,6 @@ from tests.contract.over_time.retailer import watch_a_retailer
 from tests.contract.over_time.shops import Account
 from tests.contract.over_time.year.installation import Person
 from tests.support.archives.sources import set_plan
-from tests.support.tiers import first_only
 
 pytestmark = pytest.mark.proof
 
@@ -122,9 +121,7 @@ def test_a_colleague_who_opens_the_page_stops_nobody_s_watch(start):
     assert site.postgres.run(spent, user=ben.id) == [(3,)]
 
 
-@pytest.mark.parametrize(
-    "wait", first_only([HOUR / 4, 3 * HOUR]), ids=["at once", "with an old cursor"]
-)
+@pytest.mark.parametrize("wait", [HOUR / 4, 3 * HOUR], ids=["at once", "with an old cursor"])
 def test_a_busy_day_stops_no_watch_although_the_whole_domain_does_not_fit(start, wait):
     site = watched(start, Account(1500, 150))
     site.start(**ASKS_AT_3, previews=0, pages_per_day=8)

@@ -13,7 +13,6 @@ from ppcfetch.archive.ad import AdFormat, TotalRange
 from ppcfetch.checks.lifecycle.check import CheckState
 from tests.support.routes import PAGES, store_examples
 from tests.support.site import ADA, ADDRESS, DOMAIN, NOW, Site, a_fetch, an_ad, token_in
-from tests.support.tiers import first_only
 from web.http.responses import MIN_COMPRESSED_BYTES
 
 FOLDER = Path(web.__file__).parent
@@ -93,7 +92,7 @@ def store_a_full_page(site: Site) -> None:
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize("store", first_only([store_a_full_page, store_examples]))
+@pytest.mark.parametrize("store", [store_a_full_page, store_examples])
 def test_every_page_stays_small(site: Site, store: Callable[[Site], None]) -> None:
     store(site)
 
@@ -139,9 +138,8 @@ def test_a_page_about_a_person_repeats_nothing_from_its_address(site: Site) -> N
     assert plain.replace(token_in(plain), "") == guessing.replace(token_in(guessing), "")
 
 
-@pytest.mark.parametrize(
-    "part", first_only(["", "?all=ads", "?all=wordings&shown=all", "?all=payers"])
-)
+@pytest.mark.quick_cases("")
+@pytest.mark.parametrize("part", ["", "?all=ads", "?all=wordings&shown=all", "?all=payers"])
 def test_the_largest_domain_page_stays_small(site: Site, part: str) -> None:
     item = "<tr data-key" if "wordings" in part else '<li class="ad"'
     count = {"?all=ads": 60, "?all=wordings&shown=all": 60}.get(part, 9)

@@ -33,10 +33,11 @@ def bar_of(browser: FlaskClient) -> Tag:
     return bar
 
 
+@pytest.mark.quick_cases("ages0-changes0-2 new ads")
 @pytest.mark.parametrize(
     ("ages", "changes", "found"),
     [
-        pytest.param([1, 2, 200], {}, "2 new ads", marks=pytest.mark.quick),
+        ([1, 2, 200], {}, "2 new ads"),
         ([200], {}, "1 older ad added"),
         ([], {}, "no new ads"),
         ([], {"kind": CheckKind.SHORT, "until": LAST_WEEK, "total": LARGE}, "no new ads"),

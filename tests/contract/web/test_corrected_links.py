@@ -165,7 +165,7 @@ def test_none_since_is_corrected_although_no_stop_was_told(site, began, is_false
     assert ("none since" in " ".join(read(site, link))) is not is_false
 
 
-@pytest.mark.parametrize("is_translated", [False, pytest.param(True, marks=pytest.mark.proof)])
+@pytest.mark.parametrize("is_translated", [False, True])
 def test_each_claim_is_withdrawn_alone_whatever_the_words(site, is_translated):
     things = ("55” TVs", "Beds; Cots", "“Big” Rugs", "Lamps and “Shades")
     cuts = [

@@ -21,7 +21,6 @@ from tests.contract.web.test_second_factor import (
 )
 from tests.support.routes import ROUTES, store_examples
 from tests.support.site import ADA, PASSWORD, send, token_in
-from tests.support.tiers import first_only
 from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.proof
@@ -54,7 +53,7 @@ def client(site, valkey_server):
         yield made
 
 
-@pytest.mark.parametrize("name", first_only(FORMS, 8))
+@pytest.mark.parametrize("name", FORMS)
 def test_the_second_copy_of_every_form_gets_the_first_answer_and_adds_nothing(site, name):
     def sent():
         answer = ada.post(FORMS[name].address, data=form)

@@ -16,7 +16,6 @@ from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_offers import ago, store_list, texts
 from tests.support.site import ADA, send
 from tests.support.stored_events import store_event
-from tests.support.tiers import first_only
 from tests.support.wordings import judge_now
 
 pytestmark = pytest.mark.proof
@@ -96,7 +95,7 @@ def is_told(kind, text):
     return any(one.partition("{")[0] in text for one in sentences)
 
 
-@pytest.mark.parametrize("kind", first_only(TOLD, 6), ids=str)
+@pytest.mark.parametrize("kind", TOLD, ids=str)
 def test_a_kind_reaches_every_reader(site, ada, kind):
     store(site, kind)
     row, subscriptions = NEWS[kind], Subscriptions(site.engine, Bell(), window=8)

@@ -9,7 +9,6 @@ from tests.contract.pages_rig import fetched
 from tests.contract.web.test_adding_up import AGENCY, PAGE, RUNNING, check
 from tests.contract.web.test_running_ads import select
 from tests.support.site import OPERATOR, send
-from tests.support.tiers import first_only
 
 ADVERTISER_PAGE = f"/advertisers/{AGENCY}"
 FILTERS = "format=image&country=DE&platform=youtube&from=2020-03-01&sort=last"
@@ -42,8 +41,9 @@ def submit_every_form(browser, address):
     return submitted
 
 
-@pytest.mark.parametrize("tab", first_only(["payers", "wordings", "ads"]))
-@pytest.mark.parametrize("path", first_only([PAGE, ADVERTISER_PAGE]))
+@pytest.mark.quick_cases("/domains/oak.example-payers")
+@pytest.mark.parametrize("tab", ["payers", "wordings", "ads"])
+@pytest.mark.parametrize("path", [PAGE, ADVERTISER_PAGE])
 def test_every_form_returns_to_the_same_place(site, path, tab):
     check(site, *RUNNING)
     fetched(site.engine, *RUNNING[9:], domain=AGENCY)

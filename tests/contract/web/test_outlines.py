@@ -13,7 +13,6 @@ from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.days import archive_today
 from tests.support.site import ADDRESS, DOMAIN, NOW, a_fetch, an_ad
-from tests.support.tiers import first_only
 
 WINDOW = 20
 THINGS = [f"Warm {one}{other} parkas" for one in "BCDFG" for other in "aeuy"]
@@ -75,7 +74,8 @@ def main_of(browser, address):
     return re.sub(r'<input type="hidden" name="csrf[^>]*>', "", response.text.partition("<main")[2])
 
 
-@pytest.mark.parametrize("view", first_only(VIEWS, 3))
+@pytest.mark.quick_cases("", "sort=last&all=ads", "sort=newest")
+@pytest.mark.parametrize("view", VIEWS)
 def test_the_page_is_the_same_as_with_all_ads_whole(browsers, view):
     outlined, whole = (main_of(browser, f"{ADDRESS}?{view}") for browser in browsers)
 

@@ -27,7 +27,6 @@ from tests.support.site import (
     open_test_site,
     send,
 )
-from tests.support.tiers import first_only
 
 pytestmark = pytest.mark.proof
 
@@ -234,7 +233,7 @@ ENDS = {
 }
 
 
-@pytest.mark.parametrize("end", first_only(ENDS, 2))
+@pytest.mark.parametrize("end", ENDS)
 def test_a_link_that_has_ended_says_so(site, end):
     set_shared(site, "yes")
     link = share(site, BOB)

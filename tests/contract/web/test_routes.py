@@ -13,7 +13,7 @@ from werkzeug.test import TestResponse
 from ppcfetch.infrastructure.redis.keys import Keys
 from tests.support.routes import ADDRESSES, KEY, PAGES, ROUTES, Route, store_examples
 from tests.support.site import ADDRESS, ADVERTISER, Site, token_in
-from tests.support.tiers import first_only, sample
+from tests.support.tiers import sample
 from web.http.permissions import PUBLIC, SIGNED_IN
 
 HOSTILE = (
@@ -98,7 +98,21 @@ def assert_as_its_row_says(site: Site, route: Route) -> None:
     assert changed == (route.changes or route.notes), route
 
 
-@pytest.mark.parametrize("name", first_only(WRITING, 12))
+@pytest.mark.quick_cases(
+    "accounts.change_password",
+    "accounts.send_register",
+    "accounts.send_sign_in",
+    "accounts.send_sign_out",
+    "accounts.sign_out_others",
+    "address.confirm",
+    "api.look_up",
+    "api.read_all",
+    "api.read_all_of_advertiser",
+    "api.request_advertiser_check",
+    "api.request_check",
+    "assistants.serve",
+)
+@pytest.mark.parametrize("name", WRITING)
 def test_a_route_changes_what_its_row_says_and_only_for_those_who_may(
     site: Site, name: str
 ) -> None:

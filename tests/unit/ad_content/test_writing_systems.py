@@ -26,7 +26,6 @@ from ppcfetch.ad_content.model import (
 from ppcfetch.ad_content.ocr.engine import Transcript
 from ppcfetch.ad_content.screenshots import PictureReader
 from tests.support.programs import require
-from tests.support.tiers import first_only
 from tests.unit.ad_content.test_screenshots import ADDRESS, BLUE, BUSINESS, GREY, drawn, saved
 from tests.unit.ad_content.test_screenshots import reader as reader  # noqa: PLC0414 - a fixture
 
@@ -84,7 +83,8 @@ def test_the_layouts_of_real_ads(reader, wording, look):
     assert (words.business, words.sitelinks) == (wording.business, wording.links)
 
 
-@pytest.mark.parametrize("language", first_only(SYSTEMS, 2))
+@pytest.mark.quick_cases("ru", "vi")
+@pytest.mark.parametrize("language", SYSTEMS)
 def test_each_writing_system_is_read_by_its_model(tesseract, language):
     true = ADS[language]
 

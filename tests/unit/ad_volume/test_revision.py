@@ -64,9 +64,8 @@ def history_with_a_fall(random):
     ]
 
 
-@pytest.mark.parametrize(
-    "seeds", [range(15), pytest.param(range(15, 150), marks=pytest.mark.proof)], ids=str
-)
+@pytest.mark.quick_cases("range(0, 15)")
+@pytest.mark.parametrize("seeds", [range(15), range(15, 150)], ids=str)
 def test_the_fall_of_a_first_check_is_neither_missing_nor_denied_after_delays(seeds):
     for seed in seeds:
         random = Random(seed)

@@ -20,7 +20,6 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 from ppcfetch.wiring.demo_shops import DEMO_CLIENT, DEMO_RIVALS, EXAMPLE_DOMAINS
 from tests.support.archives.emulated import SEED, TODAY
-from tests.support.tiers import first_only
 
 BY_DOMAIN = {shop.company.domain: shop for shop in SHOPS}
 ROUND = [TODAY + timedelta(days) for days in range(ROUND_DAYS)]
@@ -66,7 +65,7 @@ def test_the_list_of_the_demo_has_the_emulators_shops():
     assert list(BY_DOMAIN) == [DEMO_CLIENT, *DEMO_RIVALS]
 
 
-@pytest.mark.parametrize("domain", first_only(BY_DOMAIN, 2))
+@pytest.mark.parametrize("domain", BY_DOMAIN)
 @pytest.mark.proof
 def test_on_every_date_a_big_fall_is_a_cutback_or_a_stop(domain):
     falls = [day for kind, day in acts_of(domain) if kind in {Kind.ADS_CUT_BACK, Kind.ADS_STOPPED}]

@@ -11,7 +11,6 @@ from fixtures.emulator.days import day_of
 from fixtures.emulator.market.play import DEMO_SEED, play
 from fixtures.emulator.market.script import LAST_DAY, Direction
 from tests.support.archives.emulated import SEED, TODAY
-from tests.support.tiers import first_only
 
 MOVES = {
     "price cut", "price rise", "price cut beside a discount", "short sale", "price returns",
@@ -22,7 +21,7 @@ NOISE = {
     "combination", "drawn again", "cut short", "keyword", "whole set", "two prices", "countdown",
     "not in the sample", "year", "rating", "no price", "same price", "slot", "feed", "reseller",
 }  # fmt: skip
-seeds = pytest.mark.parametrize("seed", first_only([*range(20), DEMO_SEED], 5))
+seeds = pytest.mark.parametrize("seed", [*range(20), DEMO_SEED])
 
 
 def history_of(market, domain):
@@ -47,6 +46,7 @@ def is_said(move, wordings):
     )
 
 
+@pytest.mark.quick_cases("0", "1", "2", "3", "4")
 @seeds
 def test_every_market_has_every_kind_and_ten_noisy_changes_to_a_move(seed):
     market = play(seed)
@@ -57,6 +57,7 @@ def test_every_market_has_every_kind_and_ten_noisy_changes_to_a_move(seed):
     assert (len(moves), len(market.noise)) == (15, 150)
 
 
+@pytest.mark.quick_cases("0", "1", "2", "3", "4")
 @seeds
 def test_a_move_can_be_seen_on_its_day_and_not_the_day_before(seed):
     market = play(seed)
@@ -67,6 +68,7 @@ def test_a_move_can_be_seen_on_its_day_and_not_the_day_before(seed):
         assert is_said(move, running(history, move.day)), move
 
 
+@pytest.mark.quick_cases("0", "1", "2", "3", "4")
 @seeds
 def test_noise_changes_the_ads_of_its_day(seed):
     market = play(seed)

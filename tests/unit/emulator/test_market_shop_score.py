@@ -11,7 +11,6 @@ from fixtures.emulator.market.script import Direction, Move
 from fixtures.emulator.market.shop_script import COMES, GOES, THRESHOLD, Shops
 from tests.bench.market.agency import Told
 from tests.bench.market.shop_score import rows_of, score_shops
-from tests.support.tiers import first_only
 
 RIVAL = play(0, Shops.QUIET).rivals[0]
 CUT = "Norvane cut Theo Side Table from £71 to £68 (−4%)"
@@ -78,7 +77,8 @@ def perfect_row(move):
     return f"{label or move.direction.capitalize()}: {name} - {move.now}{was}, 2 ads"
 
 
-@pytest.mark.parametrize("seed", first_only(range(20), 4))
+@pytest.mark.quick_cases("0", "1", "2", "3")
+@pytest.mark.parametrize("seed", range(20))
 def test_a_perfect_telling_has_no_fault(seed):
     market = play(seed, Shops.MOVING)
     rows = [(move.day, move.rival, perfect_row(move)) for move in market.moves if move.day > 14]

@@ -12,9 +12,8 @@ from fixtures.emulator.market.shop_script import COMES, GOES, THRESHOLD, Shops
 from fixtures.emulator.market.shop_words import shop_words
 from tests.bench.market.quotes import has_amount, has_words
 from tests.support.archives.emulated import SEED, TODAY
-from tests.support.tiers import first_only
 
-seeds = pytest.mark.parametrize("seed", first_only(range(20), 4))
+seeds = pytest.mark.parametrize("seed", range(20))
 
 
 def read_by_a_person(history, moves, day):
@@ -60,6 +59,7 @@ def test_each_day_the_ads_give_each_product_the_amount_of_the_record(seed, shops
             assert all(found[move.words, move.now] > 1 for move in today if move.direction)
 
 
+@pytest.mark.quick_cases("0", "1", "2", "3")
 @seeds
 def test_moving_shops_are_the_quiet_ones_and_each_makes_a_move(seed):
     quiet, moving = (play(seed, one) for one in (Shops.QUIET, Shops.MOVING))

@@ -8,7 +8,6 @@ from zipfile import ZipFile
 import pytest
 
 from ppcfetch.list_import import DomainList
-from tests.support.tiers import first_only
 from tests.support.workbooks import excel_xml, ods, xlsx
 
 CLIENT, RIVAL = "heron.example", "tripwell.example"
@@ -124,9 +123,8 @@ def xml_hiding_column_b(rows):
     return excel_xml(Sheet=rows).replace(b"<Table>", column)
 
 
-@pytest.mark.parametrize(
-    "write", first_only([xlsx_hiding_column_b, ods_hiding_column_b, xml_hiding_column_b])
-)
+@pytest.mark.quick_cases("xlsx_hiding_column_b")
+@pytest.mark.parametrize("write", [xlsx_hiding_column_b, ods_hiding_column_b, xml_hiding_column_b])
 def test_a_visible_column_is_read_and_the_hidden_one_is_offered(write):
     found = DomainList(BytesIO(write(MOVED)))
 
@@ -203,6 +201,7 @@ def test_a_format_whose_hidden_rows_cannot_be_recognised_has_a_note():
     assert "Hidden rows and columns cannot be recognised in this file’s format" in notes
 
 
-@pytest.mark.parametrize("write", first_only([ods, xlsx, excel_xml]))
+@pytest.mark.quick_cases("ods")
+@pytest.mark.parametrize("write", [ods, xlsx, excel_xml])
 def test_other_formats_have_no_such_note(write):
     assert read(write(Sheet=[[CLIENT]])) == ({CLIENT: None}, "")

@@ -20,7 +20,6 @@ from structlog.testing import capture_logs
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.list_import import DomainList
 from ppcfetch.list_import.list_text import NotText
-from tests.support.tiers import first_only
 from tests.support.workbooks import excel_xml, flat_ods, formula, link, ods, xlsx
 
 BOTH = ["fir.example", "oak.test"]
@@ -305,7 +304,7 @@ def test_a_hidden_sheet_is_only_offered():
     assert (read.domains, read.others) == (BOTH, {"Old!Domain": 1})
 
 
-@pytest.mark.parametrize("corner", first_only(["XFD1048576", "BZ1048576"]))
+@pytest.mark.parametrize("corner", ["XFD1048576", "BZ1048576"])
 @pytest.mark.proof
 def test_a_stray_cell_in_the_far_corner_cannot_end_the_process(corner):
     with pytest.raises(NotText, match="too large: the limit is 768 MiB of memory"):

@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 
 from ppcfetch.list_import import DomainList
-from tests.support.tiers import first_only
 from tests.support.workbooks import excel_xml, ods, xlsx
 
 CLIENT, RIVALS = "fir.example", ["oak.example", "elm.example"]
@@ -322,9 +321,8 @@ def filtered_xls():
     return Path(__file__).with_name("filtered.xls").read_bytes()
 
 
-@pytest.mark.parametrize(
-    "write", first_only([filtered_xlsx, filtered_ods, filtered_xml, filtered_xls])
-)
+@pytest.mark.quick_cases("filtered_xlsx")
+@pytest.mark.parametrize("write", [filtered_xlsx, filtered_ods, filtered_xml, filtered_xls])
 def test_hidden_rows_are_left_out_and_counted_but_a_hidden_heading_applies(write):
     found = DomainList(BytesIO(write()))
 

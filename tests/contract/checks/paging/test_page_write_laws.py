@@ -14,7 +14,6 @@ from ppcfetch.checks.paging.postgres.page_write import PostgresPages
 from ppcfetch.queue.lease import Lease
 from tests.contract.pages_rig import NOON, ad, lease_of, page, rows, walk, write
 from tests.contract.recount import drift
-from tests.support.tiers import first_only
 
 DAY = timedelta(days=1)
 PREVIEWS = [
@@ -48,7 +47,8 @@ def any_pages(draw: random.Random, *, count: int, ads: int) -> list[ArchivePage]
     return [*made[:-1], replace(made[-1], next_cursor=None)]
 
 
-@pytest.mark.parametrize("seed", first_only(range(12), 2))
+@pytest.mark.quick_cases("0", "1")
+@pytest.mark.parametrize("seed", range(12))
 def test_counters_equal_a_recount(engine: Engine, seed: int) -> None:
     draw = random.Random(seed)
 

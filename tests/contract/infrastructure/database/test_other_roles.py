@@ -108,8 +108,9 @@ def test_an_older_installation_in_another_schema_keeps_the_role(empty_database_u
     assert rights_of(empty_database_url) == before
 
 
+@pytest.mark.quick_cases("install")
 @pytest.mark.usefixtures("with_anon")
-@pytest.mark.parametrize("command", ["install", pytest.param("restore", marks=pytest.mark.proof)])
+@pytest.mark.parametrize("command", ["install", "restore"])
 def test_new_tables_inherit_no_default_privileges(database_url, empty_database_url, command):
     run(empty_database_url, OPEN_NEW_TABLES)
 

@@ -25,9 +25,8 @@ def reader_url(database_url):
     run(database_url, "DROP ROLE copier")
 
 
-@pytest.mark.parametrize(
-    "table", [pytest.param("advertisers", marks=pytest.mark.quick), "alembic_version"]
-)
+@pytest.mark.quick_cases("advertisers")
+@pytest.mark.parametrize("table", ["advertisers", "alembic_version"])
 def test_a_reader_keeps_the_older_file_and_needs_bypassrls(
     database_url, reader_url, empty_database_url, tmp_path, *, table
 ):

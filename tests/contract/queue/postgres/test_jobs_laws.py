@@ -19,7 +19,6 @@ from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome, Postpone, Retr
 from ppcfetch.queue.ports import LeaseRequest
 from tests.contract.database_rig import FakeRig, RealRig, Rig, an_ad
 from tests.support.fakes.tables import ZERO
-from tests.support.tiers import first_only
 
 pytestmark = pytest.mark.proof
 
@@ -152,7 +151,7 @@ class Story:
         return self.dice.sample(list(recent.values()), self.dice.randrange(len(recent)) + 1)
 
 
-@pytest.mark.parametrize("seed", first_only(range(SEEDS)))
+@pytest.mark.parametrize("seed", range(SEEDS))
 def test_both_databases_give_the_same_replies(postgres: RealRig, seed: int) -> None:
     fake, story = FakeRig(), Story(random.Random(seed))
     for rig in (fake, postgres):
