@@ -157,7 +157,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> Iterator[None]:
     """Mark each test with its tier and its layer, and forbid sockets in some layers.
 
     Then move slow layers and the longest files to the front, so that short tests are left for the
-    end and all test processes finish at about the same time.
+    end and all test processes finish at about the same time. The files of a folder stay together,
+    so that they can share the folder's fixtures.
     """
     for item in items:
         mark_tier(item)
@@ -168,9 +169,12 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> Iterator[None]:
         else:
             item.add_marker(pytest.mark.allow_hosts(_LOOPBACK))
     yield
-    items.sort(
-        key=lambda item: (item.path.name not in _LONGEST, _SLOW_LAYERS.index(_layer_of(item.path)))
-    )
+    items.sort(key=lambda item: _place_of(item.path))
+
+
+@cache
+def _place_of(file: Path) -> tuple[bool, int, Path]:
+    return file.name not in _LONGEST, _SLOW_LAYERS.index(_layer_of(file)), file.parent
 
 
 @cache

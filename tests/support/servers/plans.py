@@ -1,4 +1,4 @@
-"""Let PostgreSQL plan each statement once, in a database that plays weeks of the product's life.
+"""Let PostgreSQL plan each statement once, in a database that many tests share.
 
 With a few rows, planning takes more than twice as long as running. The driver prepares a statement
 only after five runs, keeps a hundred, and forgets them all at each rollback. All other
