@@ -3,6 +3,8 @@
 `noticed.json` names the test or seed that noticed each sabotage last time. That one is tried first,
 and all of the sabotage's tests or seeds only if it misses. A failure counts only if the untouched
 copy has passed the same tests or seeds. Every run brings the file up to date.
+
+Only tests and seeds that CI runs can notice a sabotage.
 """
 
 import argparse
@@ -15,22 +17,20 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections import defaultdict
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache, partial
+from itertools import batched
 from pathlib import Path
 from py_compile import PycInvalidationMode
 from queue import SimpleQueue
 from threading import Lock
 
-from tests.simulation.mutants import ALL, SEEDS, Mutant
+from tests.simulation.mutants import ALL, CI_SEED_COUNT, SEEDS, Mutant
 from tests.support.source import ROOT
 
-COUNT = 200
-"""How many seeds have a chance to notice."""
-YEARS = "0:30"
-"""The same for the simulated year."""
+BATCH_SIZE = 12
+"""How many sabotages share one run of their recorded tests on the untouched copy."""
 MAX_RUN_SECONDS = 600
 """A run without end counts as noticed. Slow tests get three times what they took untouched."""
 COPIED = (
@@ -81,20 +81,17 @@ def main() -> int:
     if given.changed:
         changed = _files_changed_since(given.changed)
         chosen = [one for one in chosen if changed & {one.file, *_test_files(one)}]
-    by_catcher = defaultdict(list)
-    for mutant in chosen:
-        by_catcher[mutant.caught_by].append(mutant)
+    batches = _make_batches(chosen)
     record = Record(RECORD, ALL)
     with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(given.jobs) as threads:
         copies = SimpleQueue()
-        for number in range(min(given.jobs, len(by_catcher))):
+        for number in range(min(given.jobs, len(batches))):
             copy_project(copy := Path(folder) / str(number))
             # By hash: a sabotage may keep the size of a file and the second of its last change.
             mode = PycInvalidationMode.CHECKED_HASH
             compileall.compile_dir(copy, quiet=1, invalidation_mode=mode)
             copies.put(copy)
-        groups = sorted(by_catcher.values(), key=_slow_first)
-        noticed = sum(threads.map(partial(_on_a_free_copy, copies, record), groups))
+        noticed = sum(threads.map(partial(_on_a_free_copy, copies, record), batches))
     _print_line(f"\n{noticed} of {len(chosen)} were noticed")
     return int(noticed < len(chosen))
 
@@ -135,7 +132,7 @@ def run(copy: Path, catchers: Sequence[str], timeout: float | None) -> str:
             done = subprocess.run(
                 [sys.executable, "-m", *words],
                 cwd=copy,
-                env=os.environ | {"YEARS": YEARS, "PYTHONPATH": str(copy)},
+                env=os.environ | {"PYTHONPATH": str(copy)},
                 capture_output=True,
                 text=True,
                 timeout=timeout,
@@ -150,7 +147,7 @@ def run(copy: Path, catchers: Sequence[str], timeout: float | None) -> str:
 
 
 def count_noticed(copy: Path, record: Record, mutants: Sequence[Mutant]) -> int:
-    """Try mutants that name the same tests or seeds, and note what noticed each."""
+    """Try a batch of mutants, and note what noticed each. All need tests, or all need seeds."""
 
     @cache
     def time_allowed(*catchers: str) -> float | None:
@@ -178,7 +175,7 @@ def count_noticed(copy: Path, record: Record, mutants: Sequence[Mutant]) -> int:
     return count
 
 
-def _on_a_free_copy(copies: SimpleQueue[Path], record: Record, mutants: list[Mutant]) -> int:
+def _on_a_free_copy(copies: SimpleQueue[Path], record: Record, mutants: Sequence[Mutant]) -> int:
     copy = copies.get()
     try:
         return count_noticed(copy, record, mutants)
@@ -198,25 +195,32 @@ def _commands(catchers: Sequence[str]) -> list[list[str]]:
     """Return the modules, with their arguments, that run all seeds, single seeds, or tests."""
     simulation = ["tests.simulation", "--most-broken", "1", "--seeds"]
     if catchers[0] == SEEDS:
-        return [[*simulation, str(COUNT)]]
+        return [[*simulation, str(CI_SEED_COUNT)]]
     if catchers[0].startswith("seed "):
         return [[*simulation, "1", "--first", one.removeprefix("seed ")] for one in catchers]
-    return [["pytest", "-x", "-q", "-p", "no:randomly", "-p", "no:cacheprovider", *catchers]]
+    options = ["-x", "-q", "-m", "not soak", "-p", "no:randomly", "-p", "no:cacheprovider"]
+    return [["pytest", *options, *catchers]]
 
 
 def _may_notice(catcher: str, mutant: Mutant) -> bool:
     """Return whether a test or seed is among those that the mutant names."""
     if mutant.caught_by == SEEDS:
-        return catcher in {f"seed {number}" for number in range(COUNT)}
+        return catcher in {f"seed {number}" for number in range(CI_SEED_COUNT)}
     return any(
         catcher == one or catcher.startswith((f"{one}::", f"{one}["))
         for one in mutant.caught_by.split()
     )
 
 
-def _slow_first(mutants: list[Mutant]) -> tuple[bool, bool, int]:
-    tests = mutants[0].caught_by
-    return "/unit/" in tests, not re.search("/(over_time|activity|browser)/", tests), -len(mutants)
+def _make_batches(mutants: Sequence[Mutant]) -> list[tuple[Mutant, ...]]:
+    """Divide the mutants into batches with similar tests. The quick unit tests come last."""
+    needing_seeds = [mutant for mutant in mutants if mutant.caught_by == SEEDS]
+    needing_tests = [mutant for mutant in mutants if mutant.caught_by != SEEDS]
+    needing_tests.sort(key=lambda mutant: mutant.caught_by)
+    return [
+        *batched(needing_seeds, BATCH_SIZE, strict=False),
+        *batched(needing_tests, BATCH_SIZE, strict=False),
+    ]
 
 
 def _test_files(mutant: Mutant) -> list[str]:

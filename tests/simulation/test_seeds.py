@@ -3,11 +3,13 @@
 import pytest
 
 from tests.simulation.faults import KINDS
+from tests.simulation.mutants import CI_SEED_COUNT
 from tests.simulation.run import Summary, explain, run_seeds
 from tests.simulation.world import World
 
 FEW = range(20)
-MANY = range(20, 320)
+FURTHER = range(FEW.stop, CI_SEED_COUNT)
+MANY = range(FEW.stop, 320)
 MIN_HITS = 5
 
 pytestmark = pytest.mark.timeout(1800)
@@ -24,6 +26,14 @@ def test_a_few_orders_of_events_break_no_promise() -> None:
 
     assert not few.broken, explain(few)
     assert few.pages > 5 * few.seeds
+
+
+@pytest.mark.proof
+def test_further_orders_of_events_break_no_promise() -> None:
+    further = run_seeds(FURTHER)
+
+    assert not further.broken, explain(further)
+    assert further.pages > 5 * further.seeds
 
 
 @pytest.mark.proof

@@ -14,8 +14,8 @@ from tests.contract.over_time.year.machine import Year
 from tests.support.tiers import sample
 
 LONG = 30
-"""Seeds of `make mutants`. Later ones take fewer steps, so that a thousand are affordable."""
-SEEDS = range(*map(int, os.environ.get("YEARS", sample("0:7", soak="0:30")).split(":")))
+"""Seeds of `make soak`. Later ones take fewer steps, so that a thousand are affordable."""
+SEEDS = range(*map(int, os.environ.get("YEARS", sample("0:9", soak="0:30")).split(":")))
 ONE_RUN = hypothesis.settings(
     max_examples=1,
     phases=[hypothesis.Phase.generate],
