@@ -4,5 +4,5 @@ from tests.contract.ad_volume.rival import Rival
 
 
 @pytest.fixture
-def rival(engine):
-    return Rival(engine)
+def rival(postgres):
+    return Rival(postgres.engine)

@@ -4,5 +4,5 @@ from tests.contract.events.events_rig import Shop
 
 
 @pytest.fixture
-def shop(engine):
-    return Shop(engine)
+def shop(postgres):
+    return Shop(postgres.engine)
