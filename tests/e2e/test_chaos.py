@@ -1,5 +1,6 @@
 """After random faults on real servers and four workers, nothing is lost or doubled.
 
+CI plays the faults that docs/protocol.md names, and `make soak-tests` every kind of fault.
 `make soak` plays more schedules, and also judges how soon work continues.
 """
 
@@ -16,13 +17,25 @@ from tests.support.servers.embedded import require
 
 CANDIDATES = range(1000)
 """The more seeds there are to choose from, the fewer are needed."""
+FAULTS_IN_THE_MANUAL = frozenset(
+    {
+        "worker killed",
+        "worker suspended",
+        "redis link one-way",
+        "redis clock set back",
+        "redis emptied",
+        "redis full",
+        "redis rewound to an older copy",
+        "database rewound by its last commits",
+    }
+)
 
 
 @cache
-def covering_seeds() -> list[int]:
-    """Return few seeds whose schedules together have every kind of fault."""
+def covering_seeds(faults: frozenset[str] = frozenset(FAULTS)) -> list[int]:
+    """Return few seeds whose schedules together have all these kinds of fault."""
     kinds = {seed: {event.kind for event in schedule(seed)} for seed in CANDIDATES}
-    missing, seeds = set(FAULTS), []
+    missing, seeds = set(faults), []
     while missing:
         seeds.append(max(kinds, key=lambda seed: len(kinds[seed] & missing)))
         missing -= kinds.pop(seeds[-1])
@@ -30,12 +43,16 @@ def covering_seeds() -> list[int]:
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("in the manual")
+@pytest.mark.parametrize(
+    "faults", [FAULTS_IN_THE_MANUAL, frozenset(FAULTS)], ids=["in the manual", "all"]
+)
 @pytest.mark.timeout(1800)
 @needs_the_real_clock("this test sets the clock of Redis from the real one")
-def test_random_faults_on_real_servers_lose_and_double_nothing() -> None:
+def test_random_faults_on_real_servers_lose_and_double_nothing(faults: frozenset[str]) -> None:
     """Some workers must also have tried to write too late, or the run would prove nothing."""
     require("a C compiler for Linux", found=COMPILER)
-    seeds = covering_seeds()
+    seeds = covering_seeds(faults)
     lanes = at_once(timed=False)
 
     outcome = play_many(seeds, at_once=lanes, print_line=lambda _line: None, timed=False)

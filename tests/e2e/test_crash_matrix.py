@@ -1,6 +1,7 @@
 """Crash real workers before and after each step of the lease protocol, in three ways.
 
-`SOAK=1` crashes at all points in all ways, else at those that matter most in two. Each case has
+`SOAK=1` crashes at all points in all ways, and `make soak-tests` at those that matter most in two.
+CI kills a worker once in each step, and also suspends one around the write of a page. Each case has
 a database and a Redis database of its own and runs beside others, since it mostly waits.
 Checks of advertisers crash at the same points; without `SOAK=1` only around pages.
 
@@ -105,9 +106,23 @@ def lanes(
 
 @pytest.mark.proof
 @pytest.mark.timeout(1800)
+def test_a_crash_in_each_step_loses_and_doubles_nothing(lanes: SimpleQueue[Lane]) -> None:
+    _assert_all_survived(_crash(_cases_for_ci(), lanes))
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(1800)
 def test_no_crash_at_any_step_loses_or_doubles_anything(lanes: SimpleQueue[Lane]) -> None:
-    """Every ad is stored once, every job has ended, and no message is left."""
     cases = _cases()
+
+    ends = _crash(cases, lanes)
+
+    _keep(cases, ends)
+    _assert_all_survived(ends)
+
+
+def _crash(cases: list[Case], lanes: SimpleQueue[Lane]) -> dict[str, str]:
+    """Play the cases. Return what went wrong in each, or an empty text, by the case's name."""
 
     def run(case: Case) -> str:
         case.lane = lanes.get()
@@ -123,10 +138,12 @@ def test_no_crash_at_any_step_loses_or_doubles_anything(lanes: SimpleQueue[Lane]
             lanes.put(case.lane)
 
     with ThreadPoolExecutor(LANES) as pool:
-        ends = dict(zip((case.name for case in cases), pool.map(run, cases), strict=True))
+        return dict(zip((case.name for case in cases), pool.map(run, cases), strict=True))
 
+
+def _assert_all_survived(ends: dict[str, str]) -> None:
+    """Every ad is stored once, every job has ended, and no message is left."""
     failed = {name: why for name, why in ends.items() if why}
-    _keep(cases, failed)
     assert ends
     assert not failed, f"{len(failed)} of {len(ends)}:\n" + "\n".join(
         f"{name}\n{why}" for name, why in failed.items()
@@ -150,6 +167,21 @@ def _cases() -> list[Case]:
     return [case for case in cases if re.search(pattern, case.name)]
 
 
+def _cases_for_ci() -> list[Case]:
+    """Return one kill for each step that has a case, and every crash around a domain's page."""
+    cases = _cases()
+    chosen = {}
+    for step in STEPS.values():
+        kills = [case for case in cases if case.point in step and case.action == "kill"]
+        if kills:
+            chosen[kills[0].name] = kills[0]
+    for case in cases:
+        is_page_write = case.point in STEPS["write"] and case.point.name.endswith("write_page")
+        if is_page_write and case.domain.endswith(".example"):
+            chosen[case.name] = case
+    return list(chosen.values())
+
+
 def _second_action(point: Point, place: int) -> str:
     """Suspend workers around writes, where the fence matters; elsewhere take turns."""
     return "stop" if point.name.endswith("write_page") or place % 2 else "term"
@@ -163,7 +195,8 @@ def _play(case: Case) -> None:
         case.run()
 
 
-def _keep(cases: list[Case], failed: dict[str, str]) -> None:
+def _keep(cases: list[Case], ends: dict[str, str]) -> None:
+    failed = [why for why in ends.values() if why]
     points = len({case.point for case in cases})
     figures = {"points": points, "crashes": len(cases), "failed": len(failed)}
     if file := os.environ.get("FIGURES"):
