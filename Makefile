@@ -22,7 +22,7 @@ PYTEST = $(IN_MEMORY) $(CLOCK) $(BIN)/python -m pytest --durations 10 \
 	$(if $(JUNIT),--junitxml $(JUNIT)/$@.xml)
 # More test processes than cores, because tests also wait, and long tests wait more.
 EXTRA_JOBS = 1
-proof suite: EXTRA_JOBS = 2
+proof suite soak-tests: EXTRA_JOBS = 2
 JOBS ?= $(shell n=$$(($$(nproc 2>/dev/null || echo 2) + $(EXTRA_JOBS))); echo $$((n < 8 ? n : 8)))
 PARALLEL = -n $(JOBS) --dist loadfile --no-loadscope-reorder
 # A named file runs whole. A folder runs like all tests: in parallel, and without its proofs.
@@ -34,6 +34,10 @@ SERVERS := $(if $(MICROMAMBA),$(CONDA_FORGE:%=.venv/conda/%.stamp))
 # The same as in tests/support/pythons.py.
 NEWEST_PYTHON := $(if $(MICROMAMBA),.venv/conda/python-3.15.stamp)
 PROOF_NEEDS := test-needs .venv/ocr/installed.lock .venv/fuzz.stamp
+# The two parts of `make soak-tests`. Each must end within 45 minutes on two cores.
+SOAK_PART_1 := tests/contract/over_time
+SOAK_PART_2 := --ignore $(SOAK_PART_1)
+SOAK_PART = $(if $(PART),$(or $(SOAK_PART_$(PART)),$(error PART must be 1 or 2)))
 PACKAGE_TESTS := tests/e2e/installed_package.py tests/e2e/fresh_clone.py
 BENCH := $(BIN)/python -m pytest -m bench -p no:randomly -s --timeout 1800 --durations 10
 # The benchmarks that guard what users feel.
@@ -52,7 +56,7 @@ TESSERACT := $(OPTIONAL) -r requirements/read.lock 2>.venv/tesseract.log \
 .DEFAULT_GOAL := help
 CATALOGUE := ppcfetch/locale/en/LC_MESSAGES/messages.po
 
-.PHONY: help run setup test newest check package proof suite trial servers ha bench markets simulate replay soak soak-simulation soak-steady mutants schema words screenshots lock clean
+.PHONY: help run setup test newest check package proof suite trial servers ha bench markets simulate replay soak-tests soak soak-simulation soak-steady mutants schema words screenshots lock clean
 
 help: ## list these commands
 	@sed -n 's/^\([a-z]*\):.*## /  make \1	/p' Makefile
@@ -74,8 +78,12 @@ newest: .venv/dev.stamp $(NEWEST_PYTHON) ## run make test on the newest Python a
 	@$(MAKE) test BIN=.venv/newest/bin MAKEOVERRIDES=
 
 # Of the tests that `make test` runs, only the property tests run again here, with more examples.
-proof: $(PROOF_NEEDS) ## run the long tests: crashes, chaos, deployments, sabotage, Debian's Redis
-	@$(PYTEST) $(PARALLEL) -m "(proof and not quick) or hypothesis" --hypothesis-profile thorough
+proof: $(PROOF_NEEDS) ## run the longer tests that CI adds: crashes, chaos, deployments, permissions, old data
+	@$(PYTEST) $(PARALLEL) --ignore tests/bench --hypothesis-profile thorough \
+		-m "((proof and not quick) or hypothesis) and not soak"
+
+soak-tests: $(PROOF_NEEDS) ## run the repetitions and long simulations that CI leaves out, or a part of them (PART=1 or 2)
+	@$(PYTEST) $(PARALLEL) $(SOAK_PART) --ignore tests/bench --hypothesis-profile thorough -m soak
 
 servers: test-needs $(SERVERS) ## test the stream and the rate limit on other versions of Redis and Valkey
 	@ALL_SERVERS=1 $(PYTEST) $(PARALLEL) tests/contract -k "redis-server- or valkey-server-" \
@@ -85,7 +93,7 @@ package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built whe
 	@$(PYTEST) $(PACKAGE_TESTS)
 
 suite: $(PROOF_NEEDS) $(NEWEST_PYTHON) ## run the tests of test, package and proof together, which is quicker than in turn
-	@$(PYTEST) $(PARALLEL) --ignore tests/bench --hypothesis-profile thorough \
+	@$(PYTEST) $(PARALLEL) --ignore tests/bench --hypothesis-profile thorough -m "not soak" \
 		--override-ini "python_files=test_*.py $(notdir $(PACKAGE_TESTS))"
 
 trial: .venv/dev.stamp ## try deploy/install --site on a fresh Debian in a container (as root; SUITE=trixie)
