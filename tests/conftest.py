@@ -134,7 +134,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 @pytest.hookimpl(tryfirst=True, specname="pytest_pycollect_makeitem")
 def pytest_leave_out_proofs(collector: pytest.Module, name: str, obj: object) -> list | None:
     """Spare `make test` the making of cases that it would leave out."""
-    if name.startswith("test_") and is_quick_run(collector.config):
+    if name.startswith("test_") and callable(obj) and is_quick_run(collector.config):
         if is_only_a_proof(collector, obj):
             return []
     return None  # pytest makes the cases.

@@ -14,7 +14,7 @@ from tests.support.servers.mail import mailbox
 from tests.support.site import PASSWORD
 from tests.support.waiting import wait_until
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.soak
 
 ANN, BEN = "ann@agency.example", "ben@agency.example"
 SALE, OLD_PRICE, NEW_PRICE = "Spring Sale: 40% Off", "Cast Iron Pans: £39", "Cast Iron Pans: £29"

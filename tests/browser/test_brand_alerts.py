@@ -12,6 +12,8 @@ from tests.support.servers.mail import mailbox
 from tests.support.site import PASSWORD
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.soak
+
 ITS_DOMAIN = "bluebird-bakery.example"
 HEADLINE = "Genuine BLUEBÍRD Parkas, 80% Off"
 
@@ -86,7 +88,6 @@ def register(page, box):
     expect(page.get_by_role("button", name="Sign out")).to_be_visible()
 
 
-@pytest.mark.proof
 def test_a_brands_domain_leads_to_suspects_a_message_and_evidence(
     window, deployment, box, tmp_path
 ):

@@ -18,6 +18,8 @@ from web.rendering.activity_chart import ActivityChart
 from web.rendering.chart_marks import ChartMark
 from web.rendering.time_axis import TimeAxis
 
+pytestmark = pytest.mark.proof
+
 CLASHES = """() => [...document.querySelectorAll(".chart")].flatMap(chart => {
   const frame = chart.parentElement.getBoundingClientRect()
   const boxes = [...chart.querySelectorAll("text, .pin circle")]
@@ -45,7 +47,6 @@ def test_a_mark_and_the_table_work_without_scripts(window, site, address):
     expect(page.get_by_role("heading", level=1)).to_have_text("25 ads")
 
 
-@pytest.mark.proof
 def test_charts_fit_a_phone_and_a_report_prints_without_controls(window, site, address):
     store_rivals(site)
     page = window(390)
@@ -73,7 +74,6 @@ def crowded_chart(random):
     return ActivityChart(axis, axis.first, levels, last, events=marks)
 
 
-@pytest.mark.proof
 def test_no_label_overlaps_or_is_cut_off_at_any_width(window, site):
     random, page = Random(1), window()
     with site.app.test_request_context():

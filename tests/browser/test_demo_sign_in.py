@@ -6,6 +6,8 @@ from playwright.sync_api import expect
 from ppcfetch.accounts.users import add_user
 from ppcfetch.wiring.demo_shops import DEMO_EMAIL, DEMO_LIST
 
+pytestmark = pytest.mark.proof
+
 PASSWORD = "dEvj-KD8_g8HNBBy"
 
 
@@ -31,7 +33,6 @@ def test_the_printed_address_signs_in_and_its_password_is_in_no_address(window, 
     expect(page).to_have_url(f"{address}/?again")
 
 
-@pytest.mark.proof
 def test_a_phone_without_javascript_unfolds_the_form(window, site, address):
     services, page = site.services, window(390, java_script_enabled=False)
     user = add_user(DEMO_EMAIL, PASSWORD, users=services.users, passwords=services.passwords)

@@ -14,7 +14,7 @@ from tests.support.site import ADA, BOB, OPERATOR, PASSWORD
 from tests.support.waiting import PATIENCE, wait_until
 from web.http.double_clicks import ONE_TIME_ENDPOINTS
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.soak
 
 CLICK_TWICE = """(button, fields) => {
   for (const [name, value] of Object.entries(fields)) button.form.elements[name].value = value;

@@ -7,10 +7,12 @@ from ppcfetch.archive.ad import AdFormat
 from tests.browser.test_site_in_a_browser import LONG_AGO, PICTURE, RUNNING, Watched, sign_in
 from tests.support.site import ADDRESS, PASSWORD, an_ad
 
+pytestmark = pytest.mark.proof
+
 CARDS = ".gallery .ads > li"
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("390")
 @pytest.mark.parametrize("width", [1200, 390])
 def test_a_card_stays_in_place_while_all_around_it_fills(window, site, address, width):
     ads = [an_ad(n, format=AdFormat.TEXT, days_shown=n + 1) for n in range(20)]
@@ -51,7 +53,7 @@ def test_a_card_stays_in_place_while_all_around_it_fills(window, site, address, 
     expect(page.locator(CARDS).first).to_contain_text("Boots in size 15")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_pages_fill_at_a_slow_pace_until_they_are_complete(window, deployment):
     """Real workers read a domain that is new, then the ads of it that ended long ago."""
     pace = {"PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "0.5", "PPCFETCH_PREVIEWS_PER_SECOND": "4"}

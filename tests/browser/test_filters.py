@@ -10,10 +10,11 @@ from ppcfetch.days import archive_today
 from tests.support.site import PASSWORD
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.soak
+
 PAGE = "/domains/bluebird-outdoor.example"
 
 
-@pytest.mark.proof
 def test_a_person_has_platforms_looked_up_and_filters_by_them(window, deployment):
     deployment.settings |= {"PPCFETCH_PREVIEWS": "0", "PPCFETCH_SWEEP_SECONDS": "0.5"}
     deployment.start_worker()

@@ -67,6 +67,7 @@ def edit(page):
     page.get_by_label("Comment").fill("Hold prices")
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("has_scripts", [True, False], ids=["scripts", "no scripts"])
 def test_the_form_the_paper_and_the_link_say_the_same(open_form, window, has_scripts):
     page, client = open_form(has_scripts=has_scripts), window()
@@ -131,6 +132,7 @@ def test_a_link_that_is_asked_for_while_typing_has_no_row_that_was_not_read(open
     expect(page.locator(".view")).to_contain_text("Hold prices")
 
 
+@pytest.mark.soak
 def test_a_slow_or_failed_update_and_a_large_logo_lose_nothing(open_form):
     page, held = open_form(), []
     page.route(f"**{FORM}", lambda route: held.append(route), times=1)  # noqa: PLW0108

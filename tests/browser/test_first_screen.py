@@ -7,8 +7,9 @@ from tests.browser.test_site_in_a_browser import sign_in
 from tests.contract.web.test_adding_up import OWNER, PAGE, RESELLER, RUNNING, ads_of, check, read
 from tests.support.site import send
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 def test_many_advertisers_and_a_warning_leave_room_for_the_ads(window, site, address):
     dealers = [ads_of(f"AR{100 + number:020}", [20 + number])[0] for number in range(12)]
     ads = [*ads_of(OWNER, range(9)), *dealers, *ads_of(RESELLER, [50], first=2)]
@@ -31,7 +32,7 @@ def test_many_advertisers_and_a_warning_leave_room_for_the_ads(window, site, add
     assert page.locator(".below-chart").bounding_box()["width"] > 900, "a table needs the room"
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("False")
 @pytest.mark.parametrize("has_scripts", [True, False])
 def test_a_phone_begins_with_the_answer_and_the_ads(window, site, address, has_scripts):
     ads = RUNNING[4:11]  # One more than a phone shows.

@@ -40,6 +40,7 @@ def receive(page, link):
     return requests
 
 
+@pytest.mark.soak
 def test_pasted_domains_lead_to_a_report_with_one_rival_and_the_authors_verdicts(
     window, deployment
 ):

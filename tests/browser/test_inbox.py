@@ -96,6 +96,7 @@ def a_week_passes(deployment):
     deployment.query("UPDATE subscriptions SET next_at = next_at - interval '7 days' RETURNING 1")
 
 
+@pytest.mark.soak
 def test_three_watches_and_one_step_bring_the_news_of_a_week(window, deployment, chat):
     page = window(1280, base_url=deployment.site)
     page.goto("/register")

@@ -173,6 +173,7 @@ STEPS = (
 )
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("seed", range(3))
 def test_no_order_of_steps_loses_a_text(open_form, site, address, seed):
     author = Author(open_form(), site, address)
@@ -207,6 +208,7 @@ def test_long_typing_is_saved_and_leaving_with_unsaved_text_asks(open_form, site
     assert typed == "a " * typed.count("a") + "end"
 
 
+@pytest.mark.soak
 def test_typing_during_an_update_replaces_another_tabs_text_in_the_open(open_form, address):
     page, held = open_form(), []
     other = page.context.new_page()
@@ -225,7 +227,6 @@ def test_typing_during_an_update_replaces_another_tabs_text_in_the_open(open_for
     assert violations(page) == []
 
 
-@pytest.mark.quick
 def test_typed_dates_show_their_draft_and_outlast_a_reload(open_form, site):
     page, recent = open_form(), ReportPeriod.until(archive_today())
     comment(page).fill("Recent")
@@ -240,6 +241,7 @@ def test_typed_dates_show_their_draft_and_outlast_a_reload(open_form, site):
     assert dict(site.run(_COMMENTS))[f"{recent.first}/{recent.last}"] == "Recent"
 
 
+@pytest.mark.soak
 def test_without_scripts_text_survives_signing_in_and_back_undoes_nothing(open_form, site, address):
     page = open_form(java_script_enabled=False)
     comment(page).fill("First")
@@ -274,6 +276,7 @@ def test_a_phone_shows_beside_the_comment_that_it_is_not_saved(open_form, site):
     expect(page.locator(".behind")).to_be_hidden()
 
 
+@pytest.mark.soak
 def test_each_line_of_a_comment_has_its_own_direction(open_form, window):
     page, client = open_form(), window()
     lines = ["Dear Dana,", "", HEBREW, f"Ashby {HEBREW}", "<b>1\u00a0299\u00a0€</b>"]

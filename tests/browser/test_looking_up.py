@@ -24,6 +24,7 @@ def saved_pages(data):
         return connection.execute(statement, [steps.LARGE_DOMAIN]).fetchone()[0]
 
 
+@pytest.mark.soak
 def test_the_first_walk_through_needs_only_the_demo(window):
     reader = steps.Reader(window(), settle=lambda: None)
     with running_site(PPCFETCH_TRANSCRIBE="false", PPCFETCH_PREVIEWS="0") as (site, data):

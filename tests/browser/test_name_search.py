@@ -6,8 +6,10 @@ from playwright.sync_api import expect
 from tests.browser.accessibility import load_axe, violations
 from tests.support.site import PASSWORD
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
+@pytest.mark.ci_cases("1200-True")
 @pytest.mark.parametrize(("width", "scripts"), [(1200, True), (390, False)])
 def test_a_name_leads_to_an_advertiser_that_nobody_has_checked(window, deployment, width, scripts):
     page = window(width, base_url=deployment.site, java_script_enabled=scripts)

@@ -29,6 +29,7 @@ def page(site, address, window):
     return opened
 
 
+@pytest.mark.ci_cases("\\x00\\x00\\x00\\x00\\x00\\x00\\x00\\x00\\x00-.note.care")
 @pytest.mark.parametrize(
     ("domains", "selector"),
     [(f"{RIVAL}\nnorthwind,com", ".note:not(.care)"), ("\0" * 9, ".note.care")],
@@ -59,6 +60,7 @@ def test_a_link_shows_what_has_arrived_in_the_same_period(site, address, page):
     expect(page).to_have_url(chosen)
 
 
+@pytest.mark.ci_cases("1200")
 @pytest.mark.parametrize("width", [1200, 390])
 def test_a_date_with_its_year_stays_within_its_row(page, width):
     page.set_viewport_size({"width": width, "height": 800})

@@ -10,6 +10,8 @@ from tests.contract.web.test_competitor_report import FORM
 from tests.contract.web.test_current_offers import store_shop
 from tests.contract.web.test_offers import GONE, RIVAL, SHOWN, store_agency
 
+pytestmark = pytest.mark.proof
+
 _NAME = "Wolverhamptonshoeandbootmakers & Sons"
 _SHOPS = ("ash.example", "box.example", "yew.example")
 
@@ -36,7 +38,6 @@ def filled_part(sheet):
     return (top - min(height for height in heights if height > _MARGIN)) / (top - _MARGIN)
 
 
-@pytest.mark.proof
 def test_no_page_but_the_last_is_half_empty_and_no_name_breaks(window, site, address):
     store_agency(site)
     for place, shop in enumerate(_SHOPS, 7):

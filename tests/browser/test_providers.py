@@ -12,11 +12,12 @@ from tests.support.archives.sources import KEY, environment_for, set_plan
 from tests.support.servers.embedded import short_folder
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.soak
+
 DOMAIN, LARGE = "ads-130.example", "ads-450.example"
 FREE_PLANS = {"serpapi": {"per_month": 250}, "searchapi": {"per_month": 100, "renews": False}}
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("provider", FREE_PLANS)
 def test_an_empty_folder_and_a_key_lead_to_a_page_with_ads_and_words(window, provider):
     port = free_port()

@@ -5,8 +5,10 @@ import pytest
 from tests.browser.accessibility import violations
 from web.help.contents import GUIDE_SUMMARIES
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
+@pytest.mark.soak
 def test_every_guide_fits_a_phone_and_is_accessible_in_dark_mode(window, address):
     page = window(360, color_scheme="dark")
 
@@ -16,7 +18,6 @@ def test_every_guide_fits_a_phone_and_is_accessible_in_dark_mode(window, address
         assert violations(page) == [], name
 
 
-@pytest.mark.proof
 def test_long_column_names_do_not_push_their_meanings_off_a_phone(window, address):
     page = window(360)
 

@@ -120,6 +120,7 @@ def requests(site: Site) -> int:
     return len(site.run("SELECT FROM fetches WHERE id NOT IN (41, 42)"))
 
 
+@pytest.mark.ci_cases("signed in")
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("who", RULES)
 def test_every_page_is_accessible_and_loads_nothing_from_other_sites(
@@ -157,6 +158,7 @@ def test_every_page_is_accessible_and_loads_nothing_from_other_sites(
     page.wait_for_function("blocked.length === 5")
 
 
+@pytest.mark.quick
 def test_a_stale_page_requests_a_check_and_fills_during_it(
     window: Window, deployment: Deployment
 ) -> None:
@@ -187,6 +189,7 @@ def test_a_stale_page_requests_a_check_and_fills_during_it(
     expect(page.get_by_role("main")).to_contain_text("First check: 1,200 ads")
 
 
+@pytest.mark.ci_cases("1200")
 @pytest.mark.parametrize("width", [1200, 390])
 def test_nothing_moves_when_the_bar_changes_and_each_state_is_announced_once(
     window: Window, site: Site, address: str, width: int
@@ -234,6 +237,7 @@ def test_on_a_phone_visitors_see_no_space_for_buttons_they_do_not_have(
     assert page.evaluate(tops) == before
 
 
+@pytest.mark.ci_cases("/advertisers/AR01234567890123456001")
 @pytest.mark.parametrize(
     "path",
     [
@@ -279,6 +283,7 @@ def test_a_page_without_ads_fills_and_then_keeps_its_content(
     assert watched.complaints == []
 
 
+@pytest.mark.soak
 def test_a_stale_page_requests_a_refresh_once_and_not_again_after_it_was_stopped(
     window: Window, site: Site, address: str
 ) -> None:

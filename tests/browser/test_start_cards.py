@@ -7,8 +7,9 @@ from tests.contract.web.test_shown_payers import OWNER, store_rival
 from tests.support.routes import store_list
 from tests.support.shops import store_shops
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 def test_six_cards_fit_on_a_desktop_and_long_names_on_a_phone(window, site, address):
     store_shops(site, 5)
     store_list(site)

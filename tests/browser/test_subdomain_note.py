@@ -6,8 +6,9 @@ from playwright.sync_api import expect
 from tests.browser.test_site_in_a_browser import RUNNING, sign_in
 from tests.support.site import an_ad
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 def test_the_note_outlasts_the_automatic_check_and_its_updates(window, site, address):
     page = window()
     sign_in(page, address)

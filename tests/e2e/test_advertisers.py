@@ -64,6 +64,7 @@ def test_a_check_finds_all_its_ads_and_changes_nothing_about_domains(deployment)
     assert ann.client.get(f"/api/v1/ads/{RESELLER}/{known[0]['ad_id']}").json()["domain"] == BRAND
 
 
+@pytest.mark.soak
 def test_page_file_and_api_agree_on_the_domains_that_ads_name(deployment):
     deployment.settings["PPCFETCH_PREVIEWS"] = "20"
     new = {"domain": SHOP, "advertiser": "Summit & Sons Resale", "headline": "Quokka Tents"}

@@ -114,6 +114,7 @@ def test_a_worker_that_exits_after_a_fault_of_its_own_has_died(deployment: Deplo
     assert (code, deployment.one("SELECT count(died_at) FROM worker_runs")) == (71, 1)
 
 
+@pytest.mark.ci_cases("MemoryError-1")
 @pytest.mark.parametrize(
     ("error", "deaths"), [(MemoryError, 1), (ConfigurationError, 0), (StreamUnavailable, 0)]
 )

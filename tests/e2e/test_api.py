@@ -7,6 +7,8 @@ import pytest
 
 from tests.e2e.deployment import Deployment
 
+pytestmark = pytest.mark.proof
+
 DOCS = Path(__file__).parents[2] / "docs/api.md"
 
 
@@ -16,7 +18,6 @@ def program_under(heading: str) -> str:
     return found[1]
 
 
-@pytest.mark.proof
 def test_the_program_in_the_documentation_checks_a_domain_and_prints_its_ads(
     deployment: Deployment,
 ) -> None:

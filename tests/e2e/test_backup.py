@@ -8,10 +8,11 @@ from tests.e2e.deployment import SHORT_LEASES, SLOW_PAGE_MS, Deployment, assert_
 from tests.support.servers.embedded import Databases
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 BUSY, READ = "ads-4700.example", "bluebird-outdoor.example"
 
 
-@pytest.mark.proof
 def test_a_check_that_was_running_continues_elsewhere_with_nothing_missing(
     deployment: Deployment, databases: Databases
 ) -> None:

@@ -21,6 +21,7 @@ from ppcfetch.infrastructure.database.backup import verify
 from tests.e2e.test_compose import compose
 from tests.support.moved_clock import needs_the_real_clock
 from tests.support.source import ROOT
+from tests.support.tiers import first_only
 from tests.support.waiting import PATIENCE, wait_until
 
 __all__ = ["compose"]
@@ -28,7 +29,7 @@ __all__ = ["compose"]
 CLIENTS = b"domain\nshop.example\n"
 
 
-@pytest.fixture(params=["command", pytest.param("compose", marks=pytest.mark.proof)])
+@pytest.fixture(params=first_only(["command", "compose"]))
 def back_up(request, compose):
     """Return a function that makes a backup, checks the exit code and returns what was said."""
     migrate.upgrade(compose.url())
@@ -56,6 +57,8 @@ def epoch_of(file):
         return verify(content).epoch
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("command")
 def test_an_empty_file_and_a_backup_of_the_same_database_are_replaced(back_up, compose, file):
     file.touch()
     back_up(file)
@@ -69,6 +72,8 @@ def test_an_empty_file_and_a_backup_of_the_same_database_are_replaced(back_up, c
     assert [epoch_of(file)] == compose.sql("SELECT value FROM facts WHERE name = 'epoch'")
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("command")
 def test_every_other_backup_is_kept_under_an_unused_name(back_up, compose, file):
     back_up(file)
     ours = file.read_bytes()
@@ -88,6 +93,8 @@ def test_every_other_backup_is_kept_under_an_unused_name(back_up, compose, file)
     assert [epoch_of(file)] == compose.sql("SELECT value FROM facts WHERE name = 'epoch'")
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("command")
 def test_a_file_that_is_no_backup_is_refused(back_up, file):
     for content in (CLIENTS, gzip.compress(CLIENTS, mtime=0), bytes(range(256))):
         file.write_bytes(content)
@@ -97,6 +104,8 @@ def test_a_file_that_is_no_backup_is_refused(back_up, file):
         assert [found.read_bytes() for found in file.parent.iterdir()] == [content]
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("command")
 def test_a_link_stays_and_the_backup_behind_it_is_kept(back_up, file, tmp_path):
     file.write_bytes(older := b'{"ppcfetch_backup": 1}')
     (link := tmp_path / "link").symlink_to(file)
@@ -153,7 +162,7 @@ def recorded(compose):
     return compose.sql("SELECT name FROM facts WHERE name ~ 'backup'")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_two_backups_at_once_keep_only_the_older_file(start_backup, compose, file, tmp_path):
     file.write_bytes(older := b'{"ppcfetch_backup": 1}')
 
@@ -170,7 +179,7 @@ def test_two_backups_at_once_keep_only_the_older_file(start_backup, compose, fil
     assert (bool(epoch_of(file)), recorded(compose)) == (True, ["last backup"])
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @needs_the_real_clock("the kernel dates new files by the real one")
 @pytest.mark.parametrize("ending", [signal.SIGHUP, signal.SIGKILL])
 def test_a_killed_backup_leaves_nothing_once_a_later_one_has_run(
@@ -193,6 +202,8 @@ def test_a_killed_backup_leaves_nothing_once_a_later_one_has_run(
     assert set(file.parent.iterdir()) == {file, download, of_another_machine}
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("command")
 def test_a_folder_that_cannot_be_locked_still_gets_its_backup(back_up, file, tmp_path, monkeypatch):
     def refuse(*_arguments):
         raise OSError(errno.ENOLCK, "No locks available")
@@ -205,6 +216,8 @@ def test_a_folder_that_cannot_be_locked_still_gets_its_backup(back_up, file, tmp
     assert epoch_of(file)
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("command")
 def test_a_lock_that_is_never_released_only_delays_a_backup(back_up, file, tmp_path, monkeypatch):
     monkeypatch.setattr(backup_file, "_MAX_WAIT_SECONDS", 1)
     impatient_flock = f'#!/bin/sh\nexec {shutil.which("flock")} $(echo "$*" | sed s/600/1/)\n'
@@ -219,6 +232,7 @@ def test_a_lock_that_is_never_released_only_delays_a_backup(back_up, file, tmp_p
     assert epoch_of(file)
 
 
+@pytest.mark.proof
 def test_a_folder_that_cannot_be_read_still_gets_its_backup(compose, file, monkeypatch):
     def refuse(folder):  # Tests may run as root, whom no permission stops.
         raise PermissionError(errno.EACCES, "Permission denied", folder)
@@ -231,7 +245,7 @@ def test_a_folder_that_cannot_be_read_still_gets_its_backup(compose, file, monke
     assert epoch_of(file)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_full_disk_on_the_host_of_compose_is_recorded_as_a_failure(compose, file, tmp_path):
     migrate.upgrade(compose.url())
     (tmp_path / "full-disk").touch()
@@ -243,6 +257,8 @@ def test_a_full_disk_on_the_host_of_compose_is_recorded_as_a_failure(compose, fi
     assert list(file.parent.iterdir()) == []
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("command")
 def test_the_database_gets_a_new_identity_when_it_goes_live(back_up, compose, file):
     runner = CliRunner(env={"PPCFETCH_DATABASE_URL": compose.url()})
     back_up(file)

@@ -7,11 +7,13 @@ from tests.e2e.loopback import ask
 from tests.support.archives.sources import PROVIDERS, settings_for
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 PAGES = {"ads-850.example": 9, "ads-1150.example": 12, "none.example": 2}
 CONTROL = "google.com"
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("serpapi")
 @pytest.mark.parametrize("source", PROVIDERS)
 def test_a_kill_repeats_at_most_one_page_and_control_query_of_each_check(
     deployment: Deployment, source

@@ -10,6 +10,8 @@ import pytest
 from tests.e2e.deployment import SHORT_LEASES, Deployment, assert_truth
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "ads-250.example"
 
 
@@ -21,7 +23,6 @@ def _fill(pipe: int) -> None:
     os.set_blocking(pipe, True)
 
 
-@pytest.mark.proof
 def test_another_worker_gets_the_job_of_a_worker_that_cannot_log(deployment: Deployment) -> None:
     deployment.settings |= SHORT_LEASES
     reading_end, writing_end = os.pipe()

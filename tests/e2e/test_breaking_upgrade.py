@@ -25,6 +25,8 @@ from tests.contract.releases.test_data import tables
 from tests.e2e.rolling_deploy.sources import RELEASES, check_out
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 OLD_REVISION = "0083"
 """The schema of 0.16.3."""
 
@@ -89,7 +91,6 @@ def test_only_the_start_that_makes_the_breaking_upgrade_saves_a_backup(old_datab
         assert read_backup_age(connection) is None, "or the demo's next backup would be overdue"
 
 
-@pytest.mark.proof
 def test_nothing_is_upgraded_if_the_backup_cannot_be_written(old_database, tmp_path):
     def limit_file_size():
         resource.setrlimit(resource.RLIMIT_FSIZE, (100, 100))
@@ -102,7 +103,6 @@ def test_nothing_is_upgraded_if_the_backup_cannot_be_written(old_database, tmp_p
     assert migrate.revision(old_database) == OLD_REVISION
 
 
-@pytest.mark.proof
 def test_a_second_attempt_keeps_the_first_backup_and_removes_an_unfinished_one(
     old_database, tmp_path
 ):
@@ -148,7 +148,6 @@ def test_the_command_refuses_a_breaking_upgrade_without_a_backup_from_the_last_d
     assert migrate.revision(old_database) == migrate.head()
 
 
-@pytest.mark.proof
 def test_somebody_who_saves_postgresql_in_another_way_needs_no_backup(old_database):
     assert run_command(old_database, "db", "upgrade", PPCFETCH_BACKUP_DAYS="0").exit_code == 0
     assert migrate.revision(old_database) == migrate.head()
@@ -168,7 +167,6 @@ def test_a_dry_run_changes_nothing(old_database, redis_url):
     assert '"is_breaking": false' in dry_run("--json")
 
 
-@pytest.mark.proof
 def test_the_backup_equals_that_of_the_old_release_which_restores_it(
     empty_database_url, databases, tmp_path_factory
 ):

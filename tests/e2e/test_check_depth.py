@@ -9,6 +9,8 @@ import pytest
 from ppcfetch.checks.paging.run_job import MAX_BARREN_PAGES
 from tests.e2e.deployment import Deployment, assert_truth
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "ads-950.example"
 ADS = 950
 PAGE = 100
@@ -54,7 +56,6 @@ def pages_down_to(deployment: Deployment, mark: str) -> int:
     return next(older) // PAGE + 1
 
 
-@pytest.mark.proof
 def test_a_refresh_requests_only_pages_with_changes(complete: Deployment) -> None:
     mark = complete.one("SELECT mark FROM domains").isoformat(timespec="microseconds")
     show_again(complete, 250)
@@ -70,7 +71,6 @@ def test_a_refresh_requests_only_pages_with_changes(complete: Deployment) -> Non
     assert_truth(complete, DOMAIN)
 
 
-@pytest.mark.proof
 def test_ads_that_appear_during_a_check_are_stored_as_well(deployment: Deployment) -> None:
     """Every field is right if the archive stops changing before the first page is read again."""
     deployment.behave(churn_per_page=15, churn_pages=WALK + LAP)
@@ -85,7 +85,6 @@ def test_ads_that_appear_during_a_check_are_stored_as_well(deployment: Deploymen
     assert_truth(deployment, DOMAIN)
 
 
-@pytest.mark.proof
 def test_if_ads_never_stop_changing_none_is_missing_after_any_check(deployment: Deployment) -> None:
     deployment.settings["PPCFETCH_OVERLAP_HOURS"] = "0"
     deployment.behave(churn_per_page=20)
@@ -97,7 +96,6 @@ def test_if_ads_never_stop_changing_none_is_missing_after_any_check(deployment: 
         assert deployment.stored(DOMAIN).keys() == deployment.truth(DOMAIN).keys(), number
 
 
-@pytest.mark.proof
 def test_a_check_that_cannot_catch_up_leaves_the_rest_to_the_next_check(
     deployment: Deployment,
 ) -> None:
@@ -116,6 +114,7 @@ def test_a_check_that_cannot_catch_up_leaves_the_rest_to_the_next_check(
     assert_truth(deployment, DOMAIN)
 
 
+@pytest.mark.ci_cases("repeat_cursor-5")
 @pytest.mark.parametrize(
     ("fault", "pages"),
     [
@@ -123,7 +122,6 @@ def test_a_check_that_cannot_catch_up_leaves_the_rest_to_the_next_check(
         ("repeat_cursor", 5),
     ],
 )
-@pytest.mark.proof
 def test_an_endless_archive_is_left_and_its_ads_are_kept(
     deployment: Deployment, fault: str, pages: int
 ) -> None:
@@ -141,7 +139,6 @@ def test_an_endless_archive_is_left_and_its_ads_are_kept(
     assert searches(deployment) <= 4 + MAX_BARREN_PAGES
 
 
-@pytest.mark.proof
 def test_a_check_whose_cursor_is_refused_starts_again_from_the_top(deployment: Deployment) -> None:
     deployment.behave(fault="refused_cursor", after_calls=3, for_calls=1, domain=DOMAIN)
     deployment.start_worker()

@@ -26,6 +26,8 @@ from tests.support.servers.daemons import daemons, program
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 SERVICES = yaml.safe_load((ROOT / "docker-compose.yml").read_text("utf-8"))["services"]
 DOCKER = """#!/bin/sh
 cd "$(dirname "$0")"
@@ -98,7 +100,7 @@ def compose(tmp_path, postgres_server):
         site.sql(f"DROP DATABASE {name} WITH (FORCE)", "postgres")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_restore_checks_first_can_be_repeated_and_has_a_way_back(compose, tmp_path):
     good, bad = tmp_path / "my backup", tmp_path / "bad"
     migrate.upgrade(compose.url())
@@ -140,7 +142,6 @@ def test_a_new_database_keeps_the_old_one_until_that_is_dropped(compose):
     assert compose.run("list") == ""
 
 
-@pytest.mark.proof
 def test_a_switch_makes_a_breaking_upgrade_on_a_copy(compose):
     kept = "ppcfetch_before_1"
     compose.sql(f"CREATE DATABASE {kept}", "postgres")
@@ -154,7 +155,6 @@ def test_a_switch_makes_a_breaking_upgrade_on_a_copy(compose):
     assert migrate.revision(compose.url(kept)) == "0083"
 
 
-@pytest.mark.proof
 def test_the_backup_that_a_refused_upgrade_asks_for_lets_it_go_ahead(compose, tmp_path):
     migrate.upgrade(compose.url(), to="0083")
 
@@ -171,7 +171,7 @@ def test_the_backup_that_a_refused_upgrade_asks_for_lets_it_go_ahead(compose, tm
     assert migrate.revision(compose.url()) == migrate.head()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_database_that_cannot_be_closed_is_not_switched_to(compose, tmp_path):
     compose.sql("CREATE DATABASE ppcfetch_before_1", "postgres")
     compose.sql("ALTER DATABASE ppcfetch_before_1 SET default_transaction_read_only = on")
@@ -185,7 +185,6 @@ def test_no_backup_is_written_into_the_checkout(compose):
     assert "choose a place outside" in compose.run("backup", ROOT / "docs/copy", code=1)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("damaged", [None, "*.incr.aof", "*.base.rdb", "*.manifest"])
 def test_redis_starts_after_a_power_cut_and_keeps_sound_data(damaged):
     shell, option, script = SERVICES["redis"]["command"]
@@ -207,7 +206,6 @@ def test_redis_starts_after_a_power_cut_and_keeps_sound_data(damaged):
             assert client.exists("kept") == (damaged is None)
 
 
-@pytest.mark.proof
 def test_both_pools_start_on_a_restored_database_and_another_installation_does_not(
     deployment, databases
 ):
@@ -225,7 +223,6 @@ def test_both_pools_start_on_a_restored_database_and_another_installation_does_n
     assert (code != 0, "another installation" in said) == (True, True)
 
 
-@pytest.mark.proof
 def test_a_database_without_ads_becomes_real_once_the_emulators_workers_are_gone(deployment):
     demo = deployment.start_worker()
     deployment.start_worker(PPCFETCH_SOURCE="google", PPCFETCH_SOURCE_URL=deployment.archive)

@@ -13,6 +13,8 @@ from tests.e2e.loopback import ask
 from tests.support.servers.embedded import require
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "bluebird-outdoor.example"
 ADS = 30
 IN_SCRIPTS = {
@@ -51,7 +53,6 @@ def with_truth(deployment: Deployment) -> Iterator[tuple[dict[str, Any], dict[st
         yield row, truth[row["creative_id"]]
 
 
-@pytest.mark.proof
 def test_ads_have_their_words_pictures_and_countries(deployment: Deployment) -> None:
     """The words of scripts are exact, those of screenshots are read from the picture."""
     read_ads(deployment)

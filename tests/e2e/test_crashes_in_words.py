@@ -134,6 +134,7 @@ def copy(
         databases.drop(url)
 
 
+@pytest.mark.ci_cases("committed/words.store-kill")
 @pytest.mark.parametrize(("point", "action"), CASES)
 def test_each_move_is_one_event_and_each_preview_one_version(
     copy: Deployment, point: str, action: str

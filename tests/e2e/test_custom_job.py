@@ -14,8 +14,9 @@ from tests.support.servers.embedded import libpq
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 def test_the_program_runs_its_own_kind_of_job_and_checks(
     deployment: Deployment, tmp_path: Path
 ) -> None:

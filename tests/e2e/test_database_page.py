@@ -93,6 +93,7 @@ def check_a_demo_shop_and_its_advertiser(deployment: Deployment) -> None:
     wait_until(lambda: not deployment.query(SELECT_UNFINISHED), describe="the words are read")
 
 
+@pytest.mark.soak
 def test_the_queries_give_an_analyst_the_figures_of_the_site(deployment: Deployment) -> None:
     check_a_demo_shop_and_its_advertiser(deployment)
     headers = {"Authorization": f"Bearer {deployment.visitor().create_key()}"}

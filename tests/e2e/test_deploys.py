@@ -30,6 +30,7 @@ def _short_lives(deployment: Deployment) -> None:
     deployment.behave(latency_ms=SLOW_PAGE_MS)
 
 
+@pytest.mark.ci_cases("15")
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
 def test_deploys_that_interrupt_a_running_job_lose_and_double_nothing(
     deployment: Deployment, number: signal.Signals

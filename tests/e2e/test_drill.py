@@ -15,6 +15,8 @@ from tests.support.servers.mail import mailbox
 from tests.support.servers.raw_server import serving
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 READ, WANTED = "ads-30.example", "ads-40.example"
 COPY = "This site is a copy"
 
@@ -34,7 +36,6 @@ def make_everything_due(url, webhook):
         postgres.run("INSERT INTO facts VALUES ('last backup', '2020-01-01')")
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("release", "source"), [("this", "serpapi"), ("0.9.0", "google")])
 def test_nothing_leaves_a_drill_until_it_goes_live(deployment, databases, release, source):
     content = OF_0_9_0 if release == "0.9.0" else backup_of(deployment.database)

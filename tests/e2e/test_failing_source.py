@@ -11,6 +11,7 @@ pytestmark = pytest.mark.proof
 DOMAIN = "ads-3.example"
 
 
+@pytest.mark.ci_cases("block")
 @pytest.mark.parametrize(
     "case",
     [

@@ -7,10 +7,11 @@ from tests.e2e.deployment import assert_truth
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 OAK = "oak.example"
 
 
-@pytest.mark.proof
 def test_a_killed_command_deletes_nothing_and_a_later_look_up_is_a_first_one(deployment):
     ad = deployment.add_ad(OAK, "Tents From $80", days_ago=60)
     deployment.check(OAK)
@@ -41,7 +42,6 @@ def test_a_killed_command_deletes_nothing_and_a_later_look_up_is_a_first_one(dep
     assert deployment.one("SELECT headline FROM ad_content") == "Tents From $60"
 
 
-@pytest.mark.proof
 def test_workers_that_are_reading_the_ads_store_nothing_afterwards(deployment):
     large, small = "ads-250.example", OAK
     deployment.settings["PPCFETCH_PREVIEWS_PER_SECOND"] = "10"

@@ -8,6 +8,8 @@ import pytest
 
 from tests.e2e.loopback import ask
 
+pytestmark = pytest.mark.proof
+
 LOOKUP = "/api/v1/lookup"
 HEAD = f"POST {LOOKUP} HTTP/1.1\r\nHost: localhost\r\n".encode()
 
@@ -20,7 +22,6 @@ def chunks(body):
     return (body[at : at + 7_000] for at in range(0, len(body), 7_000))
 
 
-@pytest.mark.proof
 def test_bodies_are_served_up_to_the_limit_which_a_refusal_names(deployment):
     key = {"Authorization": f"Bearer {deployment.visitor().create_key()}"}
 

@@ -8,13 +8,14 @@ from tests.e2e.loopback import ask
 from tests.support.archives.sources import environment_for
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "ads-150.example"
 LEASES = 3
 LEASE_SECONDS = 8.0
 """A worker warns of a server that takes a quarter of this to answer."""
 
 
-@pytest.mark.proof
 def test_an_idle_worker_keeps_its_connections_and_logs_no_trouble(deployment: Deployment) -> None:
     deployment.settings["PPCFETCH_LEASE_SECONDS"] = str(LEASE_SECONDS)
     visitor = deployment.visitor()
@@ -42,7 +43,6 @@ def test_an_idle_worker_keeps_its_connections_and_logs_no_trouble(deployment: De
     }
 
 
-@pytest.mark.proof
 def test_an_idle_site_spends_nothing_of_a_plan_and_warns_before_it_runs_out(
     deployment: Deployment,
 ) -> None:

@@ -7,6 +7,8 @@ from ppcfetch.pool import Pool
 from tests.e2e.deployment import SHORT_LEASES, Deployment, assert_truth
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 STREAM = "{ppcfetch}:interactive"
 LARGE = "ads-2350.example"
 LARGE_PAGES = 24
@@ -19,7 +21,6 @@ def walk_of(deployment: Deployment, domain: str) -> int:
     return int(deployment.one("SELECT job_id FROM fetches WHERE domain = %s", domain))
 
 
-@pytest.mark.proof
 def test_a_job_of_twenty_leases_runs_once_and_delays_nobody(deployment: Deployment) -> None:
     """Nobody takes over a job from a healthy worker."""
     deployment.settings |= SHORT_LEASES | {"PPCFETCH_LEASE_SECONDS": "3.5"}
@@ -46,7 +47,6 @@ def test_a_job_of_twenty_leases_runs_once_and_delays_nobody(deployment: Deployme
     assert_truth(deployment, LARGE)
 
 
-@pytest.mark.proof
 def test_the_interactive_budget_sends_the_rest_to_the_bulk_pool(deployment: Deployment) -> None:
     """One domain does not delay people for longer than that."""
     deployment.settings["PPCFETCH_INTERACTIVE_PAGES"] = "3"
@@ -67,7 +67,6 @@ def test_the_interactive_budget_sends_the_rest_to_the_bulk_pool(deployment: Depl
     assert_truth(deployment, LARGE)
 
 
-@pytest.mark.proof
 def test_a_handler_that_hangs_loses_its_lease_though_its_heart_beats(
     deployment: Deployment,
 ) -> None:
@@ -89,7 +88,6 @@ def test_a_handler_that_hangs_loses_its_lease_though_its_heart_beats(
     assert_truth(deployment, "ads-250.example")
 
 
-@pytest.mark.proof
 def test_gone_messages_are_found_by_a_sweep(deployment: Deployment) -> None:
     """Every job runs exactly once."""
     deployment.settings["PPCFETCH_WINDOW"] = str(2 * JOBS)

@@ -25,6 +25,7 @@ def as_google(deployment: Deployment) -> dict[str, str]:
     return {"PPCFETCH_SOURCE": "google", "PPCFETCH_SOURCE_URL": deployment.archive}
 
 
+@pytest.mark.soak
 def test_a_restored_backup_of_real_ads_waits_for_its_source(
     deployment: Deployment, databases: Databases
 ):

@@ -19,6 +19,7 @@ from tests.support.waiting import wait_until
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("ppcfetch.cli.up-unwanted0")
 @pytest.mark.parametrize(
     ("modules", "unwanted"),
     [
@@ -45,7 +46,7 @@ def test_only_a_new_data_folder_gets_the_richer_shops_and_keeps_them(tmp_path, i
     assert (first, _keep_demo_shops(tmp_path)) == (is_new, is_new)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_ctrl_c_ends_an_upgrade_that_takes_long_and_undoes_it(monkeypatch) -> None:
     with short_folder() as folder, ChosenPostgres(folder / "own", durable=False) as server:
         monkeypatch.setitem(SETTINGS, "PPCFETCH_DATABASE_URL", server.url)

@@ -7,13 +7,14 @@ from ppcfetch.checks.lifecycle.check import CheckReason
 from tests.e2e.deployment import SHORT_LEASES, Deployment, assert_truth
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 LOOK_UPS = ["ads-950.example", "ads-550.example"]
 LISTED = [f"ads-{250 + number}.example" for number in range(4)]
 PAGES = 11 + 7 + 4 * 4
 STORED = "SELECT count(*) FROM page_log"
 
 
-@pytest.mark.proof
 def test_kills_and_an_emptied_redis_lose_and_double_nothing(deployment: Deployment) -> None:
     deployment.settings |= {**SHORT_LEASES, "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "5"}
     deployment.ask(*LISTED, reason=CheckReason.IMPORT)

@@ -13,6 +13,8 @@ from tests.support.servers.mail import mailbox
 from tests.support.tiers import sample
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 
 def rows_of(page: BeautifulSoup) -> dict[str, list[str]]:
     """Return the numbers in each row of a list's page: running ads and all ads."""
@@ -37,7 +39,7 @@ def made_by_a_program(site: str, key: str, size: int) -> list[tuple[str, int, in
     return [(row["domain"], row["running_ads"], row["ads"]) for row in answer.json()["rows"]]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_pasted_domains_fill_a_table_that_can_be_taken_away(
     deployment: Deployment, tmp_path: Path
 ) -> None:
@@ -78,7 +80,6 @@ def test_pasted_domains_fill_a_table_that_can_be_taken_away(
         assert {domain: [str(running), str(ads)] for domain, running, ads in opened} == shown
 
 
-@pytest.mark.proof
 def test_table_file_and_first_message_name_the_new_advertiser_of_the_demo_domain(deployment):
     domain = "bluebird-outdoor.example"
     ann = deployment.visitor()

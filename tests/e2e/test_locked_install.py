@@ -41,7 +41,6 @@ def installer(folder, *options, uv=UV, setting="", digest=None):
     return (packages / "tiny-1.dist-info/INSTALLER").read_text().strip()
 
 
-@pytest.mark.quick
 def test_uv_uses_the_index_that_pip_is_set_to(tmp_path):
     assert installer(tmp_path) == "uv"
 
@@ -54,6 +53,7 @@ def test_pip_takes_over_if_uv_would_ignore_a_setting(tmp_path):
     assert installer(tmp_path, setting="prefer-binary = true") == "pip"
 
 
+@pytest.mark.ci_cases("other<2-uv")
 @pytest.mark.parametrize(("constraint", "expected"), [("other<2", "uv"), ("tiny<1", None)])
 def test_pips_constraints_are_followed(tmp_path, constraint, expected):
     (tmp_path / "constraints").write_text(constraint)

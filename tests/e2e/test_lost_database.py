@@ -17,10 +17,11 @@ from tests.support.archives.sources import environment_for
 from tests.support.servers.embedded import libpq, short_folder
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.soak
+
 DOMAIN = "ads-7.example"
 
 
-@pytest.mark.proof
 def test_real_ads_are_backed_up_unasked_and_survive_the_loss_of_the_database():
     with short_folder() as folder, running_emulator() as provider:
         settings = SETTINGS | environment_for("searchapi", provider.url)

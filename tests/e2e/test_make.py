@@ -21,6 +21,8 @@ from tests.support.pythons import path_without_python
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 FILES = (
     "Makefile",
     "deploy/python.sh",
@@ -88,6 +90,7 @@ def running(checkout: Path) -> Iterator[subprocess.Popen[bytes]]:
     process.wait()
 
 
+@pytest.mark.quick
 def test_an_old_python_is_refused_with_the_version_that_is_needed(checkout: Path) -> None:
     old = executable(checkout / "old python", OLD_PYTHON)
 
@@ -178,6 +181,7 @@ def test_a_broken_environment_without_our_mark_is_kept(checkout, lost):
     assert all("rm -r .venv" in refusal.stderr and not refusal.stdout for refusal in refusals)
 
 
+@pytest.mark.quick
 def test_git_ignores_settings_and_a_linked_environment(tmp_path: Path) -> None:
     require("git", found=shutil.which("git"))
     shutil.copy(ROOT / ".gitignore", tmp_path)
@@ -199,6 +203,7 @@ def test_a_second_start_installs_nothing(checkout: Path) -> None:
     assert first.stderr == second.stderr == ""
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize(("lock", "starts"), [("read", True), ("local", False)])
 def test_only_an_optional_part_may_be_without_a_wheel(checkout: Path, lock, starts) -> None:
     install_stand_in(checkout, "#!/bin/sh\necho started\n")
@@ -283,7 +288,7 @@ def test_an_environment_of_another_folder_or_python_is_made_again(checkout, chan
     assert not (folder / ".venv/dev.stamp").exists()
 
 
-@pytest.mark.quick_cases("renamed")
+@pytest.mark.ci_cases("renamed")
 @pytest.mark.parametrize("change", [renamed, python_upgraded, python_removed])
 def test_an_environment_that_make_has_only_installed_into_is_never_emptied(checkout, change):
     install_stand_in(checkout, "")
@@ -344,6 +349,7 @@ def test_a_failed_download_of_python_costs_no_environment(checkout, only_microma
     assert not (checkout / ".venv/conda/python").exists()
 
 
+@pytest.mark.quick
 def test_clean_deletes_the_environment_that_make_has_created(checkout):
     install_stand_in(checkout, "")
 
@@ -398,6 +404,7 @@ def test_no_environment_is_deleted_if_the_python_behind_it_is_unfit(checkout, ba
     assert (folder / ".venv/created.stamp").exists()
 
 
+@pytest.mark.quick
 def test_sigterm_to_make_stops_the_product_cleanly(
     running: subprocess.Popen[bytes], checkout: Path
 ) -> None:

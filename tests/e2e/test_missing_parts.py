@@ -5,8 +5,9 @@ import pytest
 from tests.e2e.loopback import ask
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 def test_an_export_says_that_a_stopped_check_lacks_ads(deployment):
     deployment.settings["PPCFETCH_ASK_ABOVE_PAGES"] = "1"
     deployment.start_worker()
@@ -20,7 +21,6 @@ def test_an_export_says_that_a_stopped_check_lacks_ads(deployment):
     assert "ads-5.example:" not in output
 
 
-@pytest.mark.proof
 def test_a_host_that_breaks_every_connection_is_named_until_it_answers(deployment):
     host, failures = (
         "tpc.googlesyndication.com",

@@ -4,9 +4,13 @@ import subprocess
 import sys
 from datetime import datetime
 
+import pytest
+
 from tests.support.moved_clock import COMPILER, moved_to
 from tests.support.programs import require
 from tests.support.waiting import PATIENCE
+
+pytestmark = pytest.mark.proof
 
 WAIT_AND_PRINT_YEAR = (
     "import threading, time; threading.Event().wait(0.01); print(time.gmtime().tm_year)"

@@ -9,6 +9,8 @@ from tests.e2e.loopback import ask
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 ADD_JOB = """
 WITH domain AS (
     INSERT INTO domains (domain) VALUES ('tomorrow.example') RETURNING domain
@@ -21,7 +23,6 @@ SELECT job_id, 'recheck', 'interactive', domain FROM request
 """
 
 
-@pytest.mark.proof
 def test_a_job_of_an_unknown_kind_rests_and_stops_nobody(deployment: Deployment) -> None:
     visitor = deployment.visitor()
     with psycopg.connect(libpq(deployment.database)) as connection:

@@ -5,6 +5,7 @@ import pytest
 pytestmark = pytest.mark.proof
 
 
+@pytest.mark.soak
 def test_one_check_finds_a_launch_a_stop_and_an_earlier_price_cut(deployment):
     for days_ago in [60] * 3 + [5] * 8:
         deployment.add_ad("oak.example", "Family Tents", days_ago=days_ago)

@@ -9,11 +9,12 @@ from tests.e2e.test_nginx_downloads import CONFIGURATION, server_of
 from tests.support.servers.daemons import daemons, program
 from tests.support.source import ROOT
 
+pytestmark = pytest.mark.proof
+
 VISITOR = "203.0.113.7"
 SITE = "server {{ listen 127.0.0.1:{port}; return 200 $http_x_forwarded_for; }}"
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("file", ["nginx.conf", "nginx-path.conf"])
 @pytest.mark.parametrize(("cdn", "seen"), [("127.0.0.1", VISITOR), ("192.0.2.1", "127.0.0.1")])
 def test_only_the_cdn_may_name_the_visitor(file: str, cdn: str, seen: str) -> None:

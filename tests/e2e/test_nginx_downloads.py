@@ -10,6 +10,8 @@ from tests.support.servers.daemons import daemons, program
 from tests.support.servers.link import Link, dial_tcp, tcp_listener
 from tests.support.source import ROOT
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "ads-1000.example"
 CONFIGURATION = """
 daemon off; master_process off; pid pid; events {{}}
@@ -32,7 +34,6 @@ def server_of(file, port, site_port):
     return text.replace("server {", f"server {{ listen 127.0.0.1:{port};")
 
 
-@pytest.mark.proof
 def test_a_download_that_breaks_off_is_an_error(deployment):
     deployment.start_worker()
     deployment.ask(DOMAIN)

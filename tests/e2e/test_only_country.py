@@ -51,6 +51,7 @@ def test_a_running_worker_and_site_follow_the_country_that_another_worker_choose
     wait_until(lambda: NOTE in visitor.get(f"/domains/{OAK}").text, describe="the site follows")
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("chosen", "name"), [("GB", "the United Kingdom"), ("", "all countries")])
 def test_a_restore_with_a_changed_or_forgotten_setting_makes_no_news(
     deployment, databases, chosen, name
@@ -121,6 +122,7 @@ def test_old_ads_that_enter_the_country_late_are_no_launch_of_that_day(deploymen
     assert recent == [{"kind": "tracking_began"}]
 
 
+@pytest.mark.ci_cases("plum-socks.example-1")
 @pytest.mark.parametrize(("control", "code"), [("google.com", 0), ("plum-socks.example", 1)])
 def test_verify_blames_no_change_of_the_archive_on_the_country(deployment, control, code):
     deployment.settings["PPCFETCH_ONLY_COUNTRY"] = "GB"

@@ -9,10 +9,12 @@ from tests.e2e.deployment import Deployment, assert_truth
 from tests.support.programs import require
 from tests.support.servers.embedded import Databases, short_folder
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "ads-250.example"
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("wheels")
 @pytest.mark.parametrize("source", ["installed", "wheels"])
 def test_a_domain_is_looked_up(source, tmp_path, fork_server):
     databases, streams = [], []

@@ -15,8 +15,9 @@ from tests.support.servers.embedded import frozen, heal
 from tests.support.waiting import wait_until
 from workers.heartbeat import EXIT_STUCK
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 def test_flushall_in_the_middle_loses_nothing(deployment: Deployment) -> None:
     """Running jobs continue, and waiting ones are published again."""
     visitor = deployment.visitor()
@@ -38,7 +39,6 @@ def test_flushall_in_the_middle_loses_nothing(deployment: Deployment) -> None:
     wait_until(lambda: deployment.messages() == 0, describe="the stream is empty")
 
 
-@pytest.mark.proof
 def test_a_request_while_redis_is_stopped_runs_when_it_is_back(
     deployment: Deployment, valkey_server: EmbeddedValkey
 ) -> None:
@@ -59,7 +59,6 @@ def test_a_request_while_redis_is_stopped_runs_when_it_is_back(
     assert_truth(deployment, DOMAIN)
 
 
-@pytest.mark.proof
 def test_a_worker_that_slept_past_its_lease_writes_nothing(deployment: Deployment) -> None:
     """Another worker has taken over in the meantime, so its write is refused."""
     deployment.settings |= SHORT_LEASES
@@ -83,7 +82,6 @@ def test_a_worker_that_slept_past_its_lease_writes_nothing(deployment: Deploymen
     assert_truth(deployment, DOMAIN)
 
 
-@pytest.mark.proof
 def test_a_worker_that_is_asked_to_stop_ends_though_the_database_hangs(
     deployment: Deployment, postgres_server: EmbeddedPostgres
 ) -> None:

@@ -10,10 +10,11 @@ from tests.e2e.loopback import ask
 from tests.e2e.rolling_deploy.sources import check_out
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 DOMAIN, WHY = "ads-4350.example", "needs release 99.0.0"
 
 
-@pytest.mark.proof
 def test_a_worker_hands_its_job_back_and_waits_and_a_site_answers_503(deployment):
     deployment.behave(latency_ms=2 * SLOW_PAGE_MS)
     deployment.start_site()
@@ -44,7 +45,6 @@ def test_a_worker_hands_its_job_back_and_waits_and_a_site_answers_503(deployment
     assert_truth(deployment, DOMAIN)
 
 
-@pytest.mark.proof
 def test_release_0_16_3_refuses_this_schema_and_says_why(deployment, tmp_path_factory):
     source, why = tmp_path_factory.mktemp("0.16.3"), "needs release 0.17.0"
     check_out(Release("0.16.3", "0083"), source)

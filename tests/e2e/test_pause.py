@@ -7,13 +7,14 @@ import pytest
 from tests.e2e.deployment import SLOW_PAGE_MS, Deployment, assert_truth
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "ads-2350.example"
 PAGES = 24
 LAPS = 2
 """After each of the two checks, the first page is read again."""
 
 
-@pytest.mark.proof
 def test_a_pause_hands_a_running_job_back_until_the_pool_is_resumed(deployment: Deployment) -> None:
     """Nobody takes a lease during the pause, and nothing is lost or doubled."""
     deployment.behave(latency_ms=2 * SLOW_PAGE_MS)
@@ -45,7 +46,6 @@ def test_a_pause_hands_a_running_job_back_until_the_pool_is_resumed(deployment: 
     wait_until(lambda: deployment.messages() == 0, describe="the stream is empty")
 
 
-@pytest.mark.proof
 def test_the_next_job_runs_after_a_cancelled_one_and_a_timed_pause(deployment):
     deployment.behave(latency_ms=SLOW_PAGE_MS)
     deployment.start_worker(threads=1)

@@ -14,6 +14,8 @@ from tests.e2e.deployment import Deployment, assert_truth
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 DOMAIN = "bluebird-outdoor.example"
 LOGINS = {"site": "limited_site", "workers": "limited_workers"}
 FORBIDDEN = {
@@ -51,7 +53,6 @@ def addresses(deployment: Deployment, part: str) -> dict[str, str]:
     }
 
 
-@pytest.mark.proof
 def test_everything_works_with_limited_logins(
     deployment: Deployment, logins: dict[str, dict[str, str]]
 ) -> None:

@@ -12,6 +12,8 @@ from tests.simulation.mutants import Mutant
 from tests.simulation.sabotage import copy_sabotaged
 from tests.support.servers.embedded import short_folder
 
+pytestmark = pytest.mark.soak
+
 CHAOS = "tests.e2e.chaos --first 3 --schedules 1 --untimed"
 MATRIX = "pytest -q -p no:cacheprovider tests/e2e/test_crash_matrix.py -k no_crash_at_any_step"
 KINDS = "ppcfetch/queue/postgres/kinds.py"
@@ -31,7 +33,6 @@ SABOTAGES = (
 """Each with what its proof prints: for the matrix, the name of the only case that is run."""
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("proof", "sabotage"), SABOTAGES)
 def test_a_proof_fails_without(proof: str, sabotage: Mutant, tmp_path: Path) -> None:
     copy = tmp_path / "copy"

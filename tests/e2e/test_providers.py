@@ -12,6 +12,8 @@ from tests.e2e.visitor import PASSWORD, Visitor
 from tests.support.archives.sources import KEY, PROVIDERS, environment_for
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 OPERATOR = "operator@mail.example"
 ERRORS = "SELECT error FROM jobs WHERE kind = 'walk' AND error IS NOT NULL"
 WITH_ALL_LOGS = """
@@ -36,7 +38,6 @@ def fail_with(deployment, fault, domain, error):
     )
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("provider", PROVIDERS)
 def test_the_key_is_in_no_log_page_error_row_backup_or_metric(deployment, provider):
     deployment.settings |= environment_for(provider, deployment.archive) | {
@@ -87,7 +88,6 @@ def test_the_key_is_in_no_log_page_error_row_backup_or_metric(deployment, provid
     assert [where for where, text in seen.items() if any(one in text for one in secrets)] == []
 
 
-@pytest.mark.proof
 def test_a_worker_that_waits_for_a_slow_provider_stops_and_loses_nothing(deployment):
     deployment.settings |= environment_for("serpapi", deployment.archive)
     # The time to stop follows the lease, as the 60 seconds of a deployment do.

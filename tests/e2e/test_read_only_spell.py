@@ -11,6 +11,8 @@ from tests.e2e.deployment import SHORT_LEASES, SLOW_PAGE_MS, assert_truth
 from tests.e2e.loopback import ask
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 RUNNING, WAITING, LATER = "ads-250.example", ["ads-8.example", "ads-7.example"], "ads-9.example"
 """Small domains, because the worker has one thread. A job that was delivered during the spell
 raises the alarm `pending_interactive` if it must wait for that thread for a lease afterwards."""
@@ -32,7 +34,6 @@ def alarms(deployment, event):
     return [line["alarm"] for process in deployment.processes for line in process.events(event)]
 
 
-@pytest.mark.proof
 def test_work_resumes_without_a_restart_and_only_the_database_is_blamed(deployment):
     deployment.settings |= SHORT_LEASES | {"PPCFETCH_SWEEP_SECONDS": "0.5"}
     visitor = deployment.visitor()

@@ -2,8 +2,9 @@
 
 import pytest
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 def test_ads_under_an_unknown_key_fail_the_check(deployment):
     domain = deployment.serve_recording("fixtures/recordings/renamed-ads.json")
     deployment.start_worker()

@@ -26,6 +26,8 @@ from tests.support.servers.embedded import heal
 from tests.support.tiers import IS_SOAK, sample
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 AN_HOUR = {"PPCFETCH_LEASE_SECONDS": "3600"}
 """No test waits so long, so a takeover proves evidence of a death."""
 LOOKS = sample(3, soak=30)
@@ -103,7 +105,6 @@ def test_a_killed_workers_job_goes_on_without_waiting_for_its_lease(deployment, 
     assert pages == list(range(1, len(pages) + 1))
 
 
-@pytest.mark.proof
 def test_a_worker_that_is_stopped_while_it_starts_frees_its_name(deployment):
     """A name that is still taken would keep all workers from starting after a restore."""
     deployment.settings |= AN_HOUR
@@ -114,7 +115,6 @@ def test_a_worker_that_is_stopped_while_it_starts_frees_its_name(deployment):
     assert (code, started["consumer"]) == (0, "interactive.1")
 
 
-@pytest.mark.proof
 def test_status_names_the_only_worker_as_dead_and_its_successor_goes_on(deployment):
     holder, other = begin(deployment)
     other.signal(signal.SIGTERM)
@@ -135,7 +135,6 @@ def test_status_names_the_only_worker_as_dead_and_its_successor_goes_on(deployme
     assert "No worker is running." in workers
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("supervisor", "pool"),
     sample(
@@ -152,7 +151,6 @@ def test_the_successor_of_the_only_worker_does_not_wait_for_the_lease(deployment
     assert deployment.one("SELECT last_holder FROM recoveries") == f"{pool}.1"
 
 
-@pytest.mark.proof
 def test_a_restarted_worker_takes_its_interrupted_jobs_before_those_that_wait(deployment):
     deployment.settings |= AN_HOUR | {"PPCFETCH_BULK_SECONDS": "3600"}
     deployment.behave(latency_ms=500)
@@ -171,7 +169,6 @@ def test_a_restarted_worker_takes_its_interrupted_jobs_before_those_that_wait(de
     assert sorted(event["subject"] for event in successor.events("lease.taken")[:4]) == domains[:4]
 
 
-@pytest.mark.proof
 def test_a_job_that_is_taken_over_waits_for_the_rate_limit(deployment):
     """The killed worker's request has used up the only permit of an hour."""
     deployment.settings |= AN_HOUR | {"PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "0.0002"}
@@ -187,7 +184,6 @@ def test_a_job_that_is_taken_over_waits_for_the_rate_limit(deployment):
     assert len(other.events("job.recovered")) == len(deployment.requests()["searches"]) == 1
 
 
-@pytest.mark.proof
 def test_the_lease_decides_where_logins_may_not_see_locks_and_doctor_says_so(deployment):
     deployment.settings |= SHORT_LEASES
     hide_locks(deployment)
@@ -203,7 +199,6 @@ def test_the_lease_decides_where_logins_may_not_see_locks_and_doctor_says_so(dep
     assert "jobs of interactive.1 are taken over after the lease" in doctor
 
 
-@pytest.mark.proof
 def test_a_living_worker_keeps_its_job_through_a_freeze_and_restarts_of_both_servers(
     deployment, postgres_server, valkey_server
 ):
@@ -230,7 +225,6 @@ def test_a_living_worker_keeps_its_job_through_a_freeze_and_restarts_of_both_ser
     assert deployment.one("SELECT count(*) FROM recoveries") == 0
 
 
-@pytest.mark.proof
 def test_a_worker_keeps_its_job_beside_ten_busy_processes_for_each_core(deployment):
     """They share one core with the holder, or all cores under SOAK=1.
 
@@ -265,7 +259,6 @@ def test_a_worker_keeps_its_job_beside_ten_busy_processes_for_each_core(deployme
     wait_until(lambda: other.events("job.recovered"), describe="only its death is noticed")
 
 
-@pytest.mark.proof
 def test_a_job_that_kills_its_workers_dies_alone_and_no_faster_than_leases_pass(deployment):
     lease, starts, poison = 2, sample(3, soak=5), "ads-99.example"
     healthy = [f"ads-{size}.example" for size in (650, 750)]

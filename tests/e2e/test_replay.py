@@ -7,8 +7,9 @@ import pytest
 
 from tests.support.source import ROOT
 
+pytestmark = pytest.mark.soak
 
-@pytest.mark.proof
+
 def test_a_replay_prints_mails_report_events_and_totals():
     command = [sys.executable, "-m", "tests.support.replay", "fixtures/replays/furniture.jsonl"]
 

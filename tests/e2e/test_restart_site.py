@@ -12,11 +12,12 @@ from tests.e2e.deployment import Deployment
 from tests.e2e.loopback import ask
 from tests.support.tiers import sample
 
+pytestmark = pytest.mark.soak
+
 # As systemd starts a service with a socket: it is file 3, and named in these variables.
 AS_SYSTEMD = "exec 3<&0 </dev/null; LISTEN_FDS=1 LISTEN_PID=$$ exec {} -m ppcfetch web"
 
 
-@pytest.mark.proof
 def test_every_request_during_a_restart_is_answered(deployment: Deployment) -> None:
     with (
         socket.create_server(("127.0.0.1", 0), backlog=100) as address,

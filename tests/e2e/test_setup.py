@@ -14,10 +14,11 @@ from tests.support.archives.emulated import running_emulator
 from tests.support.archives.sources import KEY
 from tests.support.servers.embedded import short_folder
 
+pytestmark = pytest.mark.proof
+
 OWN = "ann@agency.example"
 
 
-@pytest.mark.proof
 def test_ctrl_c_before_the_last_answer_leaves_nothing_and_after_it_everything():
     with short_folder() as home, running_emulator() as provider:
         home.chmod(0o700)

@@ -10,8 +10,9 @@ from tests.support.logins import as_login
 from tests.support.servers.embedded import libpq
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 def test_the_address_of_the_command_applies_to_the_whole_site(deployment: Deployment) -> None:
     """On loopback it accepts only loopback names, although the setting has another address."""
     deployment.start_site(PPCFETCH_HOST="192.0.2.1")
@@ -23,7 +24,6 @@ def test_the_address_of_the_command_applies_to_the_whole_site(deployment: Deploy
     assert [answer.status_code for answer in answers] == [200, 400]
 
 
-@pytest.mark.proof
 def test_the_site_is_not_ready_when_the_database_takes_no_new_connection(deployment):
     login = as_login(deployment.database, "site")
     site = deployment.start_site(PPCFETCH_DATABASE_URL=login)
@@ -43,7 +43,7 @@ def test_the_site_is_not_ready_when_the_database_takes_no_new_connection(deploym
     assert [one["address"] for one in site.events("site.listening")] == [deployment.site]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_gunicorn_can_be_given_the_application_without_brackets(deployment):
     address = f"127.0.0.1:{free_port()}"
     options = ["--config", "python:web.gunicorn_conf", "--bind", address]

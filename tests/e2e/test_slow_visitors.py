@@ -12,6 +12,8 @@ from tests.support.waiting import wait_until
 from web.http.buffering_worker import SECONDS_TO_SEND
 from web.http.request_buffer import MAX_HEAD_BYTES
 
+pytestmark = pytest.mark.proof
+
 GET = b"GET /livez HTTP/1.1\r\nHost: localhost\r\n"
 POST = b"POST /login HTTP/1.1\r\nHost: localhost\r\n"
 LONG = b"GET /api/v1/openapi.json HTTP/1.1\r\nHost: localhost\r\n\r\n"
@@ -52,7 +54,6 @@ def send_more(visitor: socket.socket) -> bool:
     return True
 
 
-@pytest.mark.proof
 def test_hundreds_of_slow_connections_stop_no_page(deployment: Deployment) -> None:
     # As it is installed: with the processes and threads that `ppcfetch web` has by default.
     deployment.start_site(processes=None)
@@ -77,7 +78,6 @@ def test_hundreds_of_slow_connections_stop_no_page(deployment: Deployment) -> No
         visitor.close()
 
 
-@pytest.mark.proof
 def test_a_long_search_gets_its_page(deployment: Deployment) -> None:
     deployment.start_site()
 

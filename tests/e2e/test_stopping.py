@@ -8,6 +8,8 @@ from tests.e2e.deployment import Deployment, assert_truth
 from tests.support.waiting import wait_until
 from web.domain_page.user_bar import WITHDRAWN
 
+pytestmark = pytest.mark.proof
+
 HUGE = "ads-2000000.example"
 """Reading it takes so long that a test on a busy machine can stop it at any time."""
 LISTED = ("ads-3.example", "ads-120.example", "tiny-teapot.example")
@@ -17,7 +19,6 @@ def text_of(page: httpx.Response) -> str:
     return BeautifulSoup(page.text, "lxml").get_text(" ", strip=True)
 
 
-@pytest.mark.proof
 def test_a_check_continues_until_its_last_request_is_withdrawn(deployment: Deployment) -> None:
     """At most one more archive page is requested then, and what was read is kept."""
     ann, bob = deployment.visitor(), deployment.visitor("bob@mail.example")
@@ -42,7 +43,6 @@ def test_a_check_continues_until_its_last_request_is_withdrawn(deployment: Deplo
     assert check["found"] == len(deployment.stored(HUGE)) >= 400
 
 
-@pytest.mark.proof
 def test_an_imported_list_is_fetched_and_importing_it_again_finds_it_fresh(
     deployment: Deployment,
 ) -> None:
@@ -62,7 +62,6 @@ def test_an_imported_list_is_fetched_and_importing_it_again_finds_it_fresh(
     assert deployment.one("SELECT count(*) FROM fetches WHERE reason = 'import'") == len(LISTED)
 
 
-@pytest.mark.proof
 def test_a_watched_domain_is_read_by_schedule(deployment: Deployment) -> None:
     """After one click on *Watch*, nobody has to open its page."""
     ann = deployment.visitor()

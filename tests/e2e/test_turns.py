@@ -4,6 +4,8 @@ import pytest
 
 from tests.e2e.deployment import Deployment, assert_truth
 
+pytestmark = pytest.mark.proof
+
 MANY = 100
 SMALL = "ads-250.example"
 STARTED_BEFORE = (
@@ -11,7 +13,6 @@ STARTED_BEFORE = (
 )
 
 
-@pytest.mark.proof
 def test_one_domain_is_read_while_a_hundred_of_another_person_wait(deployment: Deployment) -> None:
     deployment.settings["PPCFETCH_WINDOW"] = "8"
     deployment.visitor()

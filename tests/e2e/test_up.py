@@ -26,6 +26,8 @@ from tests.e2e.visitor import Visitor
 from tests.support.servers.embedded import libpq, short_folder
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 PATIENCE = 300.0
 DOMAIN = "ads-250.example"
 SETTINGS = {
@@ -116,7 +118,6 @@ def up(folder: Path, port: int, settings=SETTINGS) -> Iterator[Up]:
             started.stop()
 
 
-@pytest.mark.proof
 def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
     """The demo account works, killed programs restart, and no kind of end leaves one running."""
     port = free_port()
@@ -209,7 +210,7 @@ def test_a_port_in_use_is_reported_before_anything_starts(folder: Path) -> None:
     assert not (folder / "var" / "postgres").exists()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_it_ignores_variables_of_another_database_and_repeats_a_failed_restart(folder):
     settings = SETTINGS | {
         "PGOPTIONS": "-c search_path=other -c default_transaction_read_only=on",
@@ -232,7 +233,7 @@ def test_it_ignores_variables_of_another_database_and_repeats_a_failed_restart(f
         subprocess.run(check, cwd=folder, env=settings, check=True)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_start_waits_for_a_lock_says_so_and_starts_workers_afterwards(folder, database_url):
     settings = SETTINGS | {"PPCFETCH_DATABASE_URL": database_url, "PPCFETCH_TRANSCRIBE": "false"}
     with psycopg.connect(libpq(database_url)) as holder:
@@ -248,7 +249,6 @@ def test_a_start_waits_for_a_lock_says_so_and_starts_workers_afterwards(folder, 
             assert stack.child("worker --pool")
 
 
-@pytest.mark.proof
 def test_a_restored_site_starts_closed_and_says_how_to_open_it(folder: Path) -> None:
     def run(*arguments):
         kept = {name: value for name, value in os.environ.items() if "PPCFETCH_" not in name}

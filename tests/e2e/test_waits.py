@@ -16,6 +16,7 @@ RATE = "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND"
 PROMISE = re.compile(r"in a moment|in about|(Done|start) within|again in")
 
 
+@pytest.mark.ci_cases("PPCFETCH_PROXIES-because our proxies fail")
 @pytest.mark.parametrize(
     ("broken", "cause"),
     [

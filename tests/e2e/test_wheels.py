@@ -48,6 +48,7 @@ def test_no_version_is_allowed_with_which_tests_are_known_to_fail(library, versi
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("3.15-aarch64-manylinux_2_28")
 @pytest.mark.parametrize(("version", "platform"), sample(TARGETS[2::2], soak=TARGETS))
 def test_the_locks_resolve_to_wheels(version, platform, tmp_path):
     names = {"local", "dev"} | optional_parts(python_version=version, **PLATFORMS[platform])

@@ -17,10 +17,11 @@ from tests.support.servers.embedded import heal, libpq
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 COMPOSE = yaml.safe_load((ROOT / "docker-compose.yml").read_text("utf-8"))
 
 
-@pytest.mark.proof
 def test_a_worker_is_healthy_without_redis_and_unhealthy_when_it_hangs(
     deployment: Deployment, valkey_server: EmbeddedValkey
 ) -> None:
@@ -48,7 +49,6 @@ def test_a_worker_is_healthy_without_redis_and_unhealthy_when_it_hangs(
     assert "start it again" in hangs[1]
 
 
-@pytest.mark.proof
 @needs_the_real_clock("the kernel dates new files by the real one")
 def test_the_check_fails_as_soon_as_the_worker_is_killed_but_not_while_it_is_slow(deployment):
     check = ("worker", "--pool", "bulk", "--check")
@@ -89,7 +89,6 @@ def new_redis_password(deployment):
             server.config_set("requirepass", old)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("change", [new_database_password, new_redis_password])
 def test_a_worker_is_unhealthy_while_its_password_is_refused(deployment, change):
     check = ("worker", "--pool", "bulk", "--check")

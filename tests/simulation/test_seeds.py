@@ -36,12 +36,12 @@ def test_further_orders_of_events_break_no_promise() -> None:
     assert further.pages > 5 * further.seeds
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_no_order_of_events_breaks_a_promise(summary: Summary) -> None:
     assert not summary.broken, explain(summary)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_every_kind_of_fault_met_work_in_flight(summary: Summary) -> None:
     kinds = [*KINDS, "clog", "poison", "crash after progress", "egress broken"]
     rare = {kind: hits for kind in kinds if (hits := summary.hits[kind]) < MIN_HITS}
@@ -49,20 +49,20 @@ def test_every_kind_of_fault_met_work_in_flight(summary: Summary) -> None:
     assert rare == {}
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_late_workers_tried_to_write(summary: Summary) -> None:
     """Otherwise this proves nothing about the fence."""
     assert summary.refused_writes >= MIN_HITS
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_leases_were_ended_early_on_true_and_on_false_evidence(summary: Summary) -> None:
     kinds = ("dead holder", "living holder", "dropped")
 
     assert [kind for kind in kinds if summary.expired[kind] < MIN_HITS] == []
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_walks_had_laps_and_were_refreshed_and_compared_with_the_archive(summary: Summary) -> None:
     """Otherwise this proves nothing about them."""
     kinds = ("laps", "refreshes", "out_of_order", "complete")
@@ -70,7 +70,7 @@ def test_walks_had_laps_and_were_refreshed_and_compared_with_the_archive(summary
     assert {kind: summary.walks[kind] for kind in kinds if summary.walks[kind] < MIN_HITS} == {}
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_most_of_what_was_asked_for_was_read_to_its_end(summary: Summary) -> None:
     assert summary.acknowledged > 2 * summary.seeds
     assert summary.pages > 5 * summary.seeds

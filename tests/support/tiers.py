@@ -17,6 +17,7 @@ conftest.py calls this module while pytest collects, and the Makefile then choos
 
 import os
 import re
+from collections.abc import Iterable
 from pathlib import Path
 
 import pytest
@@ -29,6 +30,17 @@ _FILE_OF_PROOFS_PATTERN = re.compile(r"^pytestmark = .*pytest\.mark\.(proof|soak
 def sample(usual, *, soak):
     """Return the size or the cases of a test: the larger sample only during `make soak`."""
     return soak if IS_SOAK else usual
+
+
+def first_only(values: Iterable[object], count: int = 1) -> list[object]:
+    """Return parameters of which `make test` runs the first few, and `make proof` the others.
+
+    Unlike the marks, this also works for the parameters of a fixture.
+    """
+    return [
+        pytest.param(value, marks=pytest.mark.proof if place >= count else ())
+        for place, value in enumerate(values)
+    ]
 
 
 def is_quick_run(config: pytest.Config) -> bool:

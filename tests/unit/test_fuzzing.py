@@ -10,6 +10,8 @@ import pytest
 from tests.support.programs import require
 from tests.support.tiers import sample
 
+pytestmark = pytest.mark.proof
+
 ROOT = Path(__file__).parents[2]
 RUNS = {
     "names": 50_000,
@@ -23,7 +25,7 @@ FROM_A_SMALL_PARENT = ("sh", "-c", '"$@"; exit $?', "sh")
 """Linux counts the memory of the process that starts a program into that program's peak."""
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("lists")
 @pytest.mark.skipif(sys.version_info >= (3, 15), reason="atheris has no wheels for this Python")
 @pytest.mark.parametrize("reader", RUNS)
 def test_a_search_for_bad_input_finds_none(reader: str, tmp_path: Path) -> None:

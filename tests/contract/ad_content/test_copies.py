@@ -29,6 +29,8 @@ from tests.contract.at_once import waiting_behind
 from tests.contract.database_rig import ANNA
 from tests.support.archives.emulated import LoneRun
 
+pytestmark = pytest.mark.proof
+
 ADVERTISER = text_ad(1).advertiser_id
 ORDERS = pytest.mark.parametrize(("first", "second"), [(DOMAIN, ADVERTISER), (ADVERTISER, DOMAIN)])
 
@@ -74,6 +76,7 @@ def run_of(content, target):
     return run
 
 
+@pytest.mark.quick_cases("False-AR00000000000000000001-shop.example")
 @ORDERS
 @pytest.mark.parametrize("is_read_between", [True, False])
 def test_all_agree_without_a_second_request(content, first, second, is_read_between):
@@ -119,6 +122,7 @@ def test_a_domain_gets_nothing_of_an_ad_that_it_does_not_list(content):
     assert content.stored().keys() == {"1"}
 
 
+@pytest.mark.quick
 def test_a_later_column_is_shared_whoever_writes_it(content):
     content.walked(text_ad(1))
     content.read()
@@ -140,7 +144,6 @@ def test_a_later_column_is_shared_whoever_writes_it(content):
         assert connection.scalars(moods).all() == ["loud", "loud"]
 
 
-@pytest.mark.proof
 @ORDERS
 def test_the_preview_that_was_seen_last_counts_for_both(content, first, second):
     content.archive.answers[asked(1, version=2)] = AdContent(Words(headline="Other offer"))
@@ -175,7 +178,6 @@ def test_a_picture_is_transcribed_once_and_corrected_by_the_domain(content, firs
     assert (row["display_url"], row["named_domain"]) == (f"{DOMAIN}/tents", DOMAIN)
 
 
-@pytest.mark.proof
 def test_two_jobs_at_once_divide_the_ads_between_them(content):
     ads = [text_ad(number) for number in range(1, 2 * SAVE_BATCH_SIZE + 1)]
     for target in (DOMAIN, ADVERTISER):
@@ -193,6 +195,7 @@ def test_two_jobs_at_once_divide_the_ads_between_them(content):
     assert content.postgres.run("SELECT FROM preview_claims") == []
 
 
+@pytest.mark.quick
 def test_a_job_rests_while_another_reads_all_that_it_has(content):
     for target in (DOMAIN, ADVERTISER):
         content.walked(text_ad(1), domain=target)

@@ -19,6 +19,8 @@ from tests.contract.ad_content.content_rig import DOMAIN, Content, text_ad
 from tests.support.archives.emulated import LoneRun
 from tests.support.stage import StageClock, StageRateLimiter
 
+pytestmark = pytest.mark.proof
+
 ADS = [text_ad(number) for number in range(1, 6)]
 
 
@@ -73,6 +75,7 @@ def known(content: Content) -> dict[str, Any]:
     return {number: ad["countries"] for number, ad in content.stored().items()}
 
 
+@pytest.mark.quick
 def test_each_ad_gets_its_countries(content: Content) -> None:
     content.walked(*ADS[:3])
     run = queued(content)
@@ -109,6 +112,7 @@ def test_a_job_that_was_interrupted_does_not_repeat_a_country(content: Content) 
     assert known(content) == {"1": ["US", "DE"], "2": ["DE"], "3": []}
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize(
     ("errors", "cursors"), [([], ["2"]), ([ArchiveRejected("expired")], ["2", None, "2"])]
 )
@@ -126,6 +130,7 @@ def test_a_search_continues_at_its_page_after_a_rest(content, errors, cursors):
     assert list(known(content).values()) == [["US"]] * 3
 
 
+@pytest.mark.quick
 def test_what_is_known_is_not_looked_up_again(content: Content) -> None:
     content.walked(*ADS[:3])
     read(content, Countries(US=[], DE=[]), queued(content))

@@ -57,7 +57,7 @@ def headlines(postgres, domain):
     return [(row.headline, truth[row.creative_id]) for row in rows]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_no_address_is_requested_twice_not_even_that_of_a_picture_in_scripts(postgres):
     ads = [ad for ad in listed(DEMO) if ad.preview.kind is PreviewKind.SCRIPT][:10]
     edited = [
@@ -92,7 +92,7 @@ def test_a_poster_is_requested_only_once(postgres):
     assert cache.get("https://i.ytimg.com/vi/a/hqdefault.jpg", lambda: picture(2)) == picture()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize("name", sample([TESSERACT], soak=[TESSERACT, RAPID]))
 def test_a_sample_of_the_demo_domain_gets_its_true_headlines(postgres, name):
     ads, _, _ = check_headlines(postgres, name, every=12)

@@ -59,7 +59,7 @@ def test_make_run_installs_what_the_extra_names(name):
     assert project["dependency-groups"][name] == project["project"]["optional-dependencies"][name]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_without_tesseract_rapidocr_reads_offline_and_without_desktop_libraries(tmp_path):
     require(RAPID, found=RAPID in installed_engines())
     empty = dict.fromkeys(("HOME", "TESSDATA_PREFIX", "TMPDIR", "XDG_CACHE_HOME"), str(tmp_path))

@@ -29,6 +29,7 @@ def address(ad):
     return f"/ads/{ad.advertiser_id}/{ad.creative_id}"
 
 
+@pytest.mark.proof
 def test_an_ad_that_is_opened_is_read_and_so_is_its_deleted_picture(site, postgres):
     content, ad = Content(postgres, window=0), text_ad(1)
     content.walked(ad)
@@ -49,7 +50,7 @@ def test_an_ad_that_is_opened_is_read_and_so_is_its_deleted_picture(site, postgr
         postgres.run("DELETE FROM pictures")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_every_ad_page_shows_what_it_showed_after_newer_ads_have_replaced_all(site, postgres):
     content = Content(postgres, window=3)
     old = [text_ad(2000), text_ad(2001, image(1)), text_ad(2002, image(2), format=AdFormat.IMAGE)]

@@ -18,6 +18,8 @@ from tests.contract.ad_content.content_rig import DOMAIN, Content, image, text_a
 from tests.contract.ad_content.test_previews import asked
 from tests.support.builders import NOON
 
+pytestmark = pytest.mark.proof
+
 LONG_AGO = NOON - timedelta(days=3000)
 
 
@@ -57,7 +59,7 @@ def test_a_new_advertiser_comes_first_even_with_the_name_of_the_owner(content):
     assert order(content) == [9, 1, 2]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_new_ads_of_a_large_domain_are_read_even_if_others_were_shown_later(postgres):
     content = Content(postgres, window=SCREEN_ADS + 4)
     content.walked(*ads(1, SCREEN_ADS + 9), *ads(99, 1, last_shown=NOON - timedelta(days=9)))
@@ -68,7 +70,7 @@ def test_new_ads_of_a_large_domain_are_read_even_if_others_were_shown_later(post
     assert order(content)[SCREEN_ADS:] == [99, SCREEN_ADS + 1, SCREEN_ADS + 2, SCREEN_ADS + 3]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_every_domain_gets_a_first_screen_before_any_gets_more(content):
     for number in range(4):
         content.walked(*ads(100 * number, SCREEN_ADS + 13), domain=f"{number}.example")
@@ -80,7 +82,7 @@ def test_every_domain_gets_a_first_screen_before_any_gets_more(content):
     assert is_first == [True] * 4 * SCREEN_ADS + [False] * 52
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_half_a_screen_more_does_not_wait_behind_a_large_domain(postgres):
     content = Content(postgres)
     content.walked(*ads(100, 60), domain="large.example")
@@ -92,7 +94,7 @@ def test_half_a_screen_more_does_not_wait_behind_a_large_domain(postgres):
     assert not content.backlog()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_an_earlier_ad_is_only_read_when_it_is_opened(content):
     [old] = ads(99, 1, last_shown=LONG_AGO)
     content.walked(*ads(1, SCREEN_ADS), old)
@@ -217,6 +219,7 @@ def test_the_backlog_says_when_reading_continues(content):
     assert "Reading continues on" in describe_ad_backlog(content.backlog())
 
 
+@pytest.mark.quick
 def test_domains_stay_in_line_during_a_block(content):
     engine, rest = content.postgres.engine, timedelta(hours=12)
     with engine.begin() as connection:

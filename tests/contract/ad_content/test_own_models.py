@@ -23,7 +23,7 @@ def test_the_model_that_a_folder_lacks_is_named(tmp_path):
         rapid_model_files(tmp_path)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize("command", ["up", "transcribe"])
 def test_a_command_refuses_to_start_without_the_models(command, tmp_path):
     require("an OCR engine", found=installed_engines())
@@ -40,7 +40,7 @@ def test_a_command_refuses_to_start_without_the_models(command, tmp_path):
     assert f"{tmp_path}/models has no readable PP-OCRv6_det_small.onnx or" in refused.stderr
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_pictures_are_read_with_the_supplied_files(tmp_path, monkeypatch):
     require(RAPID, found=RAPID in installed_engines())
     monkeypatch.setenv("TESSDATA_PREFIX", str(tmp_path))  # Tesseract finds no model there.

@@ -19,6 +19,8 @@ from ppcfetch.errors import ArchiveRejected, ArchiveUnreadable, NotAllowedNow
 from tests.contract.ad_content.content_rig import DOMAIN, text_ad
 from tests.support.stage import StageClock, StageRateLimiter
 
+pytestmark = pytest.mark.proof
+
 ADS = [text_ad(number) for number in range(1, 6)]
 PERSON = 7
 
@@ -78,6 +80,7 @@ def test_platforms_are_stored_and_say_nothing_about_countries(content):
     }
 
 
+@pytest.mark.quick
 def test_ads_that_were_taken_down_stay_unknown(content):
     content.walked(*ADS[:2])
     content.postgres.run("UPDATE domain_advertisers SET is_removed = true")
@@ -124,6 +127,7 @@ def test_an_ad_that_is_unreadable_again_is_skipped(content):
     assert complete(content, ArchiveUnreadable("?", field="1"), {0}, attempts=1) == {1, 2}
 
 
+@pytest.mark.quick
 def test_a_job_fails_if_all_its_ads_are_rejected(content):
     with pytest.raises(ArchiveRejected):
         complete(content, ArchiveRejected("no"), {0, 1, 2})
@@ -144,6 +148,7 @@ def test_a_later_request_adds_to_what_is_known(content):
     assert not ask(content, "search", "DE")
 
 
+@pytest.mark.quick
 def test_ads_that_a_search_did_not_get_back_to_stay_unknown(content):
     content.walked(ADS[0], text_ad(50))
     ask(content, "youtube")
@@ -175,6 +180,7 @@ def test_the_job_is_bulk_work_in_the_turn_of_the_person(content):
     assert (job["pool"], job["requester"]) == ("bulk", other["requester"])
 
 
+@pytest.mark.quick
 def test_what_is_under_way_is_not_requested_again(content):
     content.walked(*ADS)
     ask(content, "search", ads=3)
@@ -198,7 +204,6 @@ def test_the_request_of_a_person_does_not_replace_the_configured_look_up(content
     assert len(content.queued(COUNTRIES)) == 2
 
 
-@pytest.mark.proof
 def test_a_waiting_search_reserves_a_page_at_a_provider(content):
     content.walked(*ADS)
     content.postgres.run("INSERT INTO quota (source) VALUES ('serpapi')")

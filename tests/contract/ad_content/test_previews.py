@@ -28,6 +28,8 @@ from tests.contract.ad_content.content_rig import (
 )
 from tests.contract.database_rig import LEASE, MOMENT, RealRig
 
+pytestmark = pytest.mark.proof
+
 
 def asked(number: int, version: int = 1) -> str:
     """Return how the archive of previews knows the script of an ad."""
@@ -97,7 +99,7 @@ def test_a_killed_worker_repeats_one_step_at_most(content: Content) -> None:
     ]
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("failure3-failed-The archive did not show its preview.")
 @pytest.mark.parametrize(
     ("failure", "state", "problem"),
     [
@@ -122,7 +124,7 @@ def test_a_preview_that_fails_is_noted_and_the_others_are_read(
     assert content.queued() == []
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_failed_preview_is_tried_again_later_and_given_up_in_the_end(content: Content) -> None:
     content.archive.answers[asked(1)] = PreviewGone("gone")
     content.walked(text_ad(1))
@@ -182,6 +184,7 @@ def test_while_nothing_may_be_requested_the_job_rests(content: Content) -> None:
     assert content.stored().keys() == {"2"}
 
 
+@pytest.mark.quick
 def test_the_more_jobs_wait_for_the_rate_the_longer_each_rests(content: Content) -> None:
     content.walked(text_ad(1))
     run = content.leased()
@@ -252,7 +255,7 @@ def test_an_ad_that_the_archive_has_emptied_keeps_words_and_picture(content, lat
     assert (ad["headline"], ad["picture"], ad["earlier"]) == ("Offer I", picture(1).hash, [])
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_every_earlier_wording_and_landing_page_is_kept(content):
     pages = [f"https://shop.example/{version}" for version in range(23)]
     for version, page in enumerate(pages):

@@ -29,6 +29,7 @@ def read(content, found):
     return content.postgres.run("SELECT legal_name, country, verified FROM advertisers")
 
 
+@pytest.mark.proof
 def test_a_check_of_an_advertiser_asks_once_a_month_and_forgets_nothing(content):
     content.walked(AD, domain=AD.advertiser_id)
     assert read(content, FOUND) == [("Shop GmbH", "DE", True)]

@@ -18,6 +18,7 @@ SHOP = DomainName(DOMAIN)
 AD = text_ad(1)
 
 
+@pytest.mark.proof
 def test_opening_a_domain_has_its_previews_read(content: Content) -> None:
     content.walked(AD)
     content.read()
@@ -33,6 +34,7 @@ def test_opening_a_domain_has_its_previews_read(content: Content) -> None:
     assert not content.requests.request_previews(SHOP, 7)
 
 
+@pytest.mark.proof
 def test_a_job_that_rests_continues_at_once_for_a_person(content: Content) -> None:
     content.walked(AD)
     run = content.leased()
@@ -59,7 +61,7 @@ def test_pictures_that_made_room_for_others_are_read_again_for_a_person(content:
     assert content.stored()["1"]["picture"] is not None
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_person_may_have_a_limited_number_of_requests(content: Content) -> None:
     for number in range(MAX_JOBS_PER_USER + 1):
         content.postgres.ask(f"{number}.example")
@@ -86,6 +88,7 @@ def test_details_that_wait_in_the_background_are_promoted_for_a_person(content):
     assert (job["pool"], job["requester"]) == ("interactive", "previews:7")
 
 
+@pytest.mark.proof
 def test_the_details_of_an_ad_are_read_once_a_day(content: Content) -> None:
     content.walked(AD)
     ad = (AD.advertiser_id, AD.creative_id)
@@ -111,6 +114,7 @@ def test_only_details_of_known_ads_can_be_requested(content: Content) -> None:
         content.requests.request_details("AR1", "CR1", 7)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("opened", ["domain", "ads"])
 def test_a_job_that_a_check_queues_at_the_same_moment_is_promoted(content, opened):
     content.walked(AD)

@@ -14,6 +14,8 @@ from tests.contract.ad_content.content_rig import image, text_ad
 from tests.contract.ad_content.test_previews import asked
 from tests.contract.ad_content.test_transcribe import OFFER, reads
 
+pytestmark = pytest.mark.proof
+
 LATIN, GREEK = "Tesseract Latin", "Tesseract Greek"
 GARBAGE = Words("va - e", ". 20% .", "shop.example")
 TEA = Transcript(Words("Πράσινο τσάι", display_url="shop.example"), GREEK)
@@ -83,6 +85,7 @@ def test_transcribers_with_different_models_do_not_take_turns(content):
     assert content.stored()["1"]["tried_models"] == [GREEK, LATIN]
 
 
+@pytest.mark.quick
 def test_words_stay_if_the_model_that_read_them_is_gone(content):
     first_read(content, TEA, models=[LATIN, GREEK])
     as_by_an_older_reader(content)

@@ -16,6 +16,8 @@ from tests.contract.ad_content.content_rig import Content, image, picture, text_
 from tests.contract.ad_content.test_previews import asked
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 OFFER = Words(headline="25 % off", description="All jackets", display_url="shop.example")
 
 
@@ -42,6 +44,7 @@ def test_all_ads_with_a_picture_get_the_words_in_it(content: Content) -> None:
     assert len(found) == 2
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize(
     ("read", "shown"),
     [
@@ -195,6 +198,7 @@ def test_transcribing_ends_when_it_is_asked_to(content: Content) -> None:
     assert len(seen) == 2
 
 
+@pytest.mark.quick
 def test_a_waiting_transcriber_asks_nothing_and_hears_of_a_picture(content, threads, monkeypatch):
     monkeypatch.setattr(transcribe, "REPORT_SECONDS", 3600)
     monkeypatch.setattr(transcribe, "IDLE_SECONDS", 0.01)

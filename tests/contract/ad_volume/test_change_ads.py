@@ -59,6 +59,7 @@ def test_which_ads_count(postgres, *, kind, change, counted, examples):
     assert (shares, set(creative_ids)) == ([("AR1", counted, True)], examples)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("main_name", "name", "history", "age_days", "is_owners"),
     [

@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.events.activity import count_queued
 from ppcfetch.operations.idleness import idle_tasks
 from tests.contract.ad_volume.rival import days
@@ -25,6 +27,7 @@ def launch(rival, last_check=0):
     return rows(rival.engine, STORED)
 
 
+@pytest.mark.proof
 def test_each_count_of_an_earlier_release_is_corrected_once(rival):
     right = launch(rival)
     assert right
@@ -38,6 +41,7 @@ def test_each_count_of_an_earlier_release_is_corrected_once(rival):
         assert count_queued(rival.engine, LONG) == 0
 
 
+@pytest.mark.proof
 def test_a_check_that_comes_first_corrects_the_volume_changes_and_keeps_its_news(rival):
     [right] = launch(rival, last_check=-12)
     rival.volume_changes()
@@ -50,6 +54,7 @@ def test_a_check_that_comes_first_corrects_the_volume_changes_and_keeps_its_news
     assert rival.volume_changes() == [("ads_launched", -8, 40, True)]
 
 
+@pytest.mark.proof
 def test_a_domain_waits_while_it_is_being_checked(rival):
     launch(rival)
     rival.run(AS_AN_EARLIER_RELEASE)
@@ -74,6 +79,7 @@ def test_more_domains_than_one_batch_are_done_also_if_they_cannot_be_counted(riv
     assert "wordings" in idle_tasks(rival.engine)
 
 
+@pytest.mark.proof
 def test_the_count_of_a_later_release_is_left_alone(rival):
     launch(rival)
     rival.run("UPDATE domain_activity SET rules = rules + 1")

@@ -31,6 +31,7 @@ def figures(rival):
     return [(one["act"]["before"], one["act"]["after"]) for one in acts]
 
 
+@pytest.mark.ci_cases("batches2-about 22 before; 22 began on {-1}")
 @pytest.mark.parametrize(
     ("batches", "words"),
     [
@@ -95,6 +96,7 @@ def test_a_removal_keeps_its_day_after_retention_has_deleted_the_old_checks(riva
     assert activity.removals(activity.first_day, rival.day(0)) == {rival.day(-99): 10}
 
 
+@pytest.mark.soak
 def test_a_launch_over_several_days_keeps_its_counts_when_another_ad_ends(rival):
     rival.runs(9, days(-400))
     rival.runs(1, days(-400, -4))
@@ -123,6 +125,7 @@ def test_several_new_formats_are_told_with_all_the_ads_that_their_link_opens(riv
     assert "format" not in line.path
 
 
+@pytest.mark.ci_cases("-21-")
 @pytest.mark.parametrize(
     ("last", "words"),
     [(-21, ""), (-20, ""), (-19, "none since"), (-16, "none since")],
@@ -145,6 +148,7 @@ def test_a_new_format_that_is_listed_two_days_behind_is_not_also_a_launch(rival)
     assert rival.volume_changes() == [("format_new", -7, 29, False)]
 
 
+@pytest.mark.ci_cases("1--17-1 left the archive on")
 @pytest.mark.parametrize(
     ("removed", "last_shown", "words"),
     [(1, -20, "none since"), (1, -17, "1 left the archive on"), (8, -20, "8 left the archive on")],
@@ -177,6 +181,7 @@ def test_a_stop_after_a_cutback_has_the_ads_that_were_left(rival):
     assert stop.path.endswith(ended_between(rival, -33, -30))
 
 
+@pytest.mark.ci_cases("endings2--31--29-counts2")
 @pytest.mark.parametrize(
     ("endings", "day", "last", "counts"),
     [
@@ -215,6 +220,7 @@ def test_stored_volume_changes_are_corrected_without_news(rival):
     assert figures(rival) == [(13, 6)]
 
 
+@pytest.mark.ci_cases("True-2-3")
 @pytest.mark.parametrize("ads", [3, 20])
 @pytest.mark.parametrize("longer", [0, 2])
 @pytest.mark.parametrize("is_back", [False, True])

@@ -18,7 +18,6 @@ pytestmark = pytest.mark.proof
 TEXT, VIDEO = AdFormat.TEXT, AdFormat.VIDEO
 
 
-@pytest.mark.quick
 def test_an_ad_counts_until_three_days_after_its_last_showing_on_every_day(rival):
     rival.runs(2, days(-500))
     rival.runs(1, days(-10, -3), VIDEO)
@@ -53,6 +52,7 @@ def test_a_replacement_on_the_last_day_is_no_change(rival):
     assert rival.compared().direction == 0
 
 
+@pytest.mark.ci_cases("13-True")
 @pytest.mark.parametrize(("age", "is_provisional"), [(13, True), (14, False)])
 def test_a_young_fall_is_provisional(rival, age, is_provisional):
     rival.runs(10, days(-200))
@@ -72,6 +72,7 @@ def run_a_long_tail(rival, seed, *, is_halved):
         rival.runs(1, [day for day in days(-500, last) if dice.random() < share])
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("seed", range(3))
 def test_an_unchanged_shop_with_a_long_tail_stays_within_a_tenth(rival, seed):
     run_a_long_tail(rival, seed, is_halved=False)
@@ -85,6 +86,7 @@ def test_an_unchanged_shop_with_a_long_tail_stays_within_a_tenth(rival, seed):
     assert rival.volume_changes() == []
 
 
+@pytest.mark.ci_cases("0")
 @pytest.mark.parametrize("seed", range(5))
 def test_a_shop_with_a_long_tail_shows_that_it_has_halved_its_ads(rival, seed):
     run_a_long_tail(rival, seed, is_halved=True)
@@ -138,6 +140,7 @@ def test_a_list_that_ends_early_keeps_the_past(rival):
     assert rival.volume_changes() == []
 
 
+@pytest.mark.soak
 def test_a_doubted_check_changes_nothing_and_a_takedown_is_no_fall(rival):
     every = rival.runs(30, days(-100))
     rival.checked(-30)
@@ -155,6 +158,7 @@ def test_nothing_is_counted_from_an_incomplete_first_check(rival):
     assert rival.activity() is None
 
 
+@pytest.mark.ci_cases("schedule-1-False")
 @pytest.mark.parametrize(
     ("reason", "ads", "is_at_once"),
     [("person", 10_000, True), ("person", 10_001, False), ("schedule", 1, False)],

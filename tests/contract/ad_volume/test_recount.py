@@ -33,6 +33,8 @@ from tests.support.replay.output import mail_text
 from tests.support.replay.player import IDLE_CLIENT, open_player
 from tests.support.tiers import sample
 
+pytestmark = pytest.mark.proof
+
 LAST_DAY = 35
 FALLS = ("ads_cut_back", "ads_stopped")
 ACTS = ("ads_launched", "format_new", *FALLS, "ads_resumed")
@@ -279,7 +281,6 @@ def receiver():
         server.shutdown()
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("seed", range(sample(2, soak=30)))
 def test_every_figure_equals_a_recount(empty_database_url, redis_url, receiver, seed):
     random, every = Random(seed), 1 if seed % 2 else 7

@@ -14,8 +14,8 @@ VIDEO = AdFormat.VIDEO
 AS_AFTER_AN_UPGRADE = "UPDATE event_queue SET news_from = NULL"
 
 
+@pytest.mark.quick_cases("-6-True")
 @pytest.mark.parametrize(("day", "is_news"), [(-6, True), (-7, False)])
-@pytest.mark.quick
 def test_a_first_check_finds_the_past_and_tells_only_the_last_week(rival, day, is_news):
     rival.runs(20, days(-400, -250))
     rival.runs(4, days(-400, -200))
@@ -102,6 +102,7 @@ def test_ads_that_are_listed_late_join_their_launch_without_new_news(rival):
     assert rival.lines()[0].subject == "10 text and 5 video ads"
 
 
+@pytest.mark.ci_cases("3-rows1")
 @pytest.mark.parametrize(
     ("lasting", "rows"),
     [(0, ["Shoes had not stopped: the archive was late in listing 20 ads"]), (3, [])],
@@ -118,6 +119,7 @@ def test_ads_that_are_listed_late_take_a_false_fall_back(rival, lasting, rows):
     assert list(map(str, rival.lines())) == rows
 
 
+@pytest.mark.ci_cases("-12-added1")
 @pytest.mark.parametrize(("last", "added"), [(-23, []), (-12, [("ads_cut_back", False)])])
 def test_a_late_ad_that_has_ended_moves_a_stop_without_news(rival, last, added):
     rival.runs(20, days(-500, -25))
@@ -168,6 +170,7 @@ def test_a_return_and_a_launch_of_one_week_are_one_row(rival):
     assert [line.prefix for line in rival.lines()[1:]] == ["Shoes came back and launched"]
 
 
+@pytest.mark.ci_cases("Bargain Barn-0-partner-True")
 @pytest.mark.parametrize(
     ("name", "older_ads", "verdict", "is_credited"),
     [
@@ -225,6 +228,7 @@ def test_a_stranger_ends_a_stop_but_not_in_the_name_of_the_owner(rival):
     assert str(rival.lines()[1]).startswith(f"Bargain Barn began to run 2 ads for {SHOES} on")
 
 
+@pytest.mark.soak
 def test_a_stop_hides_only_the_endings_that_it_explains(rival):
     last = rival.runs(5, days(-500, -40))
     earlier = rival.runs(2, days(-500, -60))
@@ -247,6 +251,7 @@ def test_a_stop_hides_only_the_endings_that_it_explains(rival):
     }
 
 
+@pytest.mark.ci_cases("headlines3-Among them")
 @pytest.mark.parametrize(
     ("headlines", "evidence"),
     [

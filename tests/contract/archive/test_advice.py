@@ -25,6 +25,7 @@ BY_KIND = {
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("google")
 @pytest.mark.parametrize("source", REAL_SOURCES)
 def test_every_fault_that_ends_a_check_has_its_advice(source):
     kind = "searches" if source == "google" else "providers"

@@ -9,10 +9,12 @@ from fixtures.emulator.calls import SEARCHES
 from ppcfetch.wiring.connections import make_alarms
 from tests.contract.archive.paced_rig import PacedWorker
 
+pytestmark = pytest.mark.proof
+
 SLOWEST_SWEEP = timedelta(seconds=20)
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("1")
 @pytest.mark.parametrize("domains", [6, 1])
 def test_jobs_rest_and_the_alarm_names_the_change_within_two_minutes(postgres, redis_url, domains):
     worker = PacedWorker(postgres, redis_url)

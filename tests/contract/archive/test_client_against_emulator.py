@@ -134,7 +134,8 @@ def written(moment: datetime | None) -> str | None:
     return moment.isoformat(timespec="microseconds") if moment else None
 
 
-@pytest.mark.quick_cases("ads-2350.example", "bluebird-bakery.example")
+@pytest.mark.proof
+@pytest.mark.ci_cases("ads-2350.example", "bluebird-bakery.example")
 @pytest.mark.parametrize("domain", [BUSY.domain.name, *(company.domain for company in COMPANIES)])
 def test_a_check_finds_every_ad_as_it_is(
     emulator: EmulatorServer, archive: ArchiveClient, domain: str
@@ -157,6 +158,7 @@ def test_every_fault_of_the_emulator_has_its_end_here() -> None:
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("captcha_redirect-ArchiveBlocked")
 @pytest.mark.parametrize(("fault", "kind"), ENDS.items())
 def test_each_fault_causes_the_right_error_and_the_client_still_works(
     emulator: EmulatorServer, fault: str, kind: type[PpcFetchError]
@@ -177,6 +179,7 @@ def test_each_fault_causes_the_right_error_and_the_client_still_works(
         assert len(archive.page(BUSY, cursor).ads) == 100
 
 
+@pytest.mark.quick_cases("exchanged_types-effect5", "hidden_pictures-effect6")
 @pytest.mark.parametrize(("fault", "effect"), GOES_ON.items())
 def test_other_faults_cost_only_what_they_spoil(
     emulator: EmulatorServer, archive: ArchiveClient, fault: str, effect: tuple[str, slice]
@@ -196,6 +199,7 @@ def test_other_faults_cost_only_what_they_spoil(
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("half_emoji-effect1")
 @pytest.mark.parametrize(("attack", "effect"), ATTACKED.items())
 def test_attacks_on_previews_cost_only_the_preview(
     emulator: EmulatorServer, archive: ArchiveClient, attack: str, effect: tuple[str, str]

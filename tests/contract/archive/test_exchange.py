@@ -125,6 +125,7 @@ LARGE = {
 }
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("body", LARGE.values(), ids=LARGE)
 def test_a_body_that_is_too_large_is_not_read_to_its_end(body: bytes) -> None:
     with (
@@ -202,6 +203,7 @@ UNREADABLE = {
 }
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("odd", UNREADABLE.values(), ids=UNREADABLE)
 def test_a_connection_is_kept_until_an_answer_cannot_be_read(odd: bytes) -> None:
     answers = iter([WHOLE, odd, WHOLE, WHOLE])

@@ -47,7 +47,7 @@ def walk(client, target, region=None):
     return [ad for page in pages for ad in page.ads]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize(("advertiser", "region"), [(RESELLER, None), (RESELLER, "US")])
 def test_an_advertiser_has_the_same_ads_as_under_its_domains(server, client, advertiser, region):
     domains = [one.domain for one, _ in server.calls.archive.directory.accounts(advertiser)]
@@ -69,6 +69,7 @@ def test_rows_of_an_advertiser_name_no_domain(server):
     assert {"14" in row for row in json.loads(reply.body)["1"]} == {False}
 
 
+@pytest.mark.proof
 def test_ads_of_an_advertiser_move_to_the_top_during_a_check(server, client):
     advertiser = advertiser_of("solo-250.example")
     behave(server, domain=advertiser, churn_per_page=5, churn_pages=1)
@@ -98,6 +99,7 @@ def test_an_unknown_id_is_told_from_an_advertiser_without_ads(client):
     assert client.advertiser(UNKNOWN) is None
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("domain", "facts"),
     [
@@ -138,6 +140,7 @@ def test_details_explain_missing_counts_and_first_days(server, client):
     assert recent.topic == old.topic == "News, Books & Publications"
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("fault", "error"),
     [
@@ -168,7 +171,7 @@ def test_suggestions_find_the_namesake_and_the_look_alike(client):
     assert not found.truncated
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_suggestions_say_when_they_reach_the_limit(server, client):
     for number in range(SUGGESTION_LIMIT + 1):
         server.calls.archive.add(NewAd(domain=BRAND, advertiser=f"Wren {number}", headline="Hats"))
@@ -198,6 +201,7 @@ def test_answers_with_other_keys_are_unreadable():
         read_advertiser(b'{"1":{"2":"Shop"}}', advertiser_id=UNKNOWN)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("as_picture", [False, True])
 def test_an_ad_appears_and_leaves_with_its_preview(server, client, as_picture):
     domain = "tiny-teapot.example"

@@ -21,6 +21,7 @@ from tests.support.source import ROOT
 ADVERTISER = "AR" + "1" * 20
 
 
+@pytest.mark.quick_cases("ads0-invented-google")
 @pytest.mark.parametrize("source", [EMULATOR, GOOGLE], ids=lambda one: one.name)
 @pytest.mark.parametrize(
     ("ads", "kind"),

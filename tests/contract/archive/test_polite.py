@@ -63,6 +63,7 @@ BLOCKS = [
 ]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("case", sample(BLOCKS[:1], soak=BLOCKS))
 def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, postgres, case):
     fault, kinds, forgets = case
@@ -92,6 +93,7 @@ def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, p
     assert postgres.run("SELECT state, count(*) FROM ad_content GROUP BY 1") == [("read", 9)]
 
 
+@pytest.mark.ci_cases("scripts-interactive-1.1-2.5")
 @pytest.mark.parametrize(
     ("request_kind", "pool", "burst", "seconds"),
     [
@@ -175,6 +177,7 @@ def test_one_request_tries_after_a_rest_and_an_answer_does_not_reset_the_doublin
     assert round(block(worker) / MINUTE) == 30
 
 
+@pytest.mark.ci_cases("30-15-error0")
 @pytest.mark.parametrize("error", [ArchiveUnavailable("timeout"), REFUSED])
 @pytest.mark.parametrize(("lease", "seconds"), [(30, 15), (3600, 30)])
 def test_a_trial_whose_worker_dies_is_repeated_within_half_a_lease(worker, error, lease, seconds):
@@ -196,7 +199,6 @@ def test_the_archive_may_ask_for_a_longer_rest(worker):
 
 
 @pytest.mark.parametrize("error", [ArchiveUnavailable("timeout"), ProxyFailed("407")])
-@pytest.mark.quick
 def test_other_failures_are_no_block(worker, error):
     block(worker, error=error)
 
@@ -288,6 +290,7 @@ def test_waiting_for_the_rate_is_no_standstill(worker, commands, postgres):
     assert "stuck_interactive" in problems(commands)
 
 
+@pytest.mark.soak
 def test_jobs_in_line_are_work_that_needs_a_worker_and_has_to_move(worker, commands, postgres):
     worker.start(archive_requests_per_second=1 / 3600, previews=0)
     postgres.ask("ads-250.example")
@@ -305,7 +308,6 @@ def test_jobs_in_line_are_work_that_needs_a_worker_and_has_to_move(worker, comma
     assert commands.json("status")[0]["waiting_for_turn"] == 1
 
 
-@pytest.mark.quick
 def test_a_block_is_one_alarm_that_names_the_next_try(worker, commands, postgres):
     postgres.queued()
     postgres.passes(5 * MINUTE)
@@ -358,6 +360,7 @@ def test_one_forbidden_preview_rests_the_others_only_once(worker, postgres, faul
     assert postgres.run("SELECT state FROM ad_content") == [("read",)]
 
 
+@pytest.mark.soak
 def test_403_for_all_previews_is_still_a_block(worker, postgres):
     for kind in (PICTURES, SCRIPTS):
         worker.emulator.calls.behave(kind, Behaviour(fault="forbidden_403"))
@@ -369,6 +372,7 @@ def test_403_for_all_previews_is_still_a_block(worker, postgres):
     assert len(worker.emulator.calls.requests()["others"]) <= 20
 
 
+@pytest.mark.soak
 def test_domains_stay_in_line_while_the_hosts_of_previews_are_down(worker, postgres):
     for kind in (PICTURES, SCRIPTS):
         worker.emulator.calls.behave(kind, Behaviour(fault="unavailable_503"))

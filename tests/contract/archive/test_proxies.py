@@ -151,6 +151,7 @@ def silent(_proxy: Proxy, client: socket.socket) -> None:
         pass
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("scheme", "speak", "why"),
     [
@@ -212,6 +213,7 @@ def test_a_proxy_can_be_reached_over_tls(emulator):
             doubting.page(BUSY, None)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("speak", "scheme"), [(forward, "http"), (socks, "socks5")])
 def test_an_https_archive_is_reached_through_a_tunnel(
     emulator: EmulatorServer, speak: Callable[[Proxy, socket.socket], None], scheme: str
@@ -230,6 +232,7 @@ def test_an_https_archive_is_reached_through_a_tunnel(
         assert proxy.asked == 1
 
 
+@pytest.mark.proof
 def test_workers_and_commands_use_the_proxies_in_the_settings(
     emulator: EmulatorServer, commands: Commands, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -87,6 +87,7 @@ def test_a_long_pause_fills_the_bucket(rig: FakeRig, pools: list[Pool], calls: l
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("fake-interactive")
 @pytest.mark.parametrize("pool", Pool)
 def test_either_pool_alone_gets_the_whole_rate(rig: FakeRig, pool: Pool) -> None:
     limiter = rig.worker(SLOW)
@@ -182,6 +183,7 @@ def test_the_answer_to_an_earlier_call_does_not_end_a_rest(rig: FakeRig) -> None
     assert wait_of(rig.worker(None)) > NO_WAIT
 
 
+@pytest.mark.proof
 def test_being_throttled_halves_the_rate_which_then_recovers_slowly(rig: FakeRig) -> None:
     limiter = rig.worker(SLOW)
     wait_of(limiter)

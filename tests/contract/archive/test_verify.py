@@ -79,6 +79,7 @@ def verified(server: EmulatorServer) -> tuple[list[ProbeResult], Journal]:
         return verify(session), journal
 
 
+@pytest.mark.ci_cases("floor_dates", "stray_row")
 @pytest.mark.parametrize("oddity", [None, "stray_row", "stray_last_row", "floor_dates"])
 def test_everything_holds_for_the_emulator(emulator: EmulatorServer, oddity) -> None:
     emulator.calls.behave_well()
@@ -95,6 +96,19 @@ def test_every_line_has_a_fault_that_breaks_it() -> None:
     assert {line.name for line in ARCHIVE_PROBES} == {name for _, _, name in BROKEN}
 
 
+@pytest.mark.ci_cases(
+    "questions-empty_object-advertiser",
+    "searches-exchanged_types-types",
+    "searches-foreign_previews-previews",
+    "searches-foreign_rows-domain",
+    "searches-ignored_region-country",
+    "searches-missing_dates-dates",
+    "searches-missing_names-facts",
+    "searches-opaque_cursor-cursor",
+    "searches-repeat_page-next page",
+    "searches-utc_days-days",
+    "searches-wrong_shape-answer",
+)
 @pytest.mark.parametrize("case", BROKEN, ids="-".join)
 def test_a_fault_breaks_exactly_one_line(emulator: EmulatorServer, case) -> None:
     kind, fault, name = case

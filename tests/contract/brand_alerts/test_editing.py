@@ -26,6 +26,7 @@ def alert_with_finding(rig, target, *, in_name=None, in_ad=None, review=None):
     return editor
 
 
+@pytest.mark.quick_cases("finding3-OAK, \\xc1corn-name_time_and_ad3")
 @pytest.mark.parametrize(
     ("finding", "typed", "name_time_and_ad"),
     [
@@ -44,6 +45,7 @@ def test_new_words_keep_what_still_matches_and_reviews(postgres, finding, typed,
     assert postgres.run(left) == name_time_and_ad
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("typed", "restarts"), [("Acorn, Oak", False), ("Oak", True)])
 def test_only_other_words_restart_the_search(postgres, typed, restarts):
     alert_with_finding(postgres, OUTLET, in_name="Oak").save(1, OAK, typed, {})
@@ -51,6 +53,7 @@ def test_only_other_words_restart_the_search(postgres, typed, restarts):
     assert postgres.run("SELECT scan_after IS NOT NULL FROM brand_alerts") == [(restarts,)]
 
 
+@pytest.mark.quick_cases("target5-unknown-None-verdicts5")
 @pytest.mark.parametrize(
     ("target", "review", "in_finding", "verdicts"),
     [

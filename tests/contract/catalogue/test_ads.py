@@ -19,6 +19,8 @@ from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.snapshot import snapshot
 from tests.contract.pages_rig import NOON, ad, fetched
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 SHOES = DomainName("shoes.example")
 LIMIT = 4
@@ -139,6 +141,7 @@ def test_a_list_keeps_its_position_while_newer_ads_arrive(
     assert [each.ad.creative_id for each in second.ads] == [f"CR{n:04}" for n in range(4, 8)]
 
 
+@pytest.mark.quick
 def test_an_unknown_domain_or_advertiser_has_no_ads(engine: Engine, catalogue: Catalogue) -> None:
     fetched(engine, ad(1))
 

@@ -98,6 +98,7 @@ EXAMPLES = [
 ]
 
 
+@pytest.mark.quick_cases("the slower kind of download decides")
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: example.rule)
 def test_the_backlog(engine: Engine, example: Example) -> None:
     with engine.connect() as connection:

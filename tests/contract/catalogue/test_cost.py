@@ -19,6 +19,8 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.engine import make_engine
 from tests.support.told import read_told
 
+pytestmark = pytest.mark.proof
+
 HUGE = DomainName("huge.example")
 ADS = 40_000
 LIMIT = 12
@@ -163,8 +165,8 @@ def news(catalogue: Catalogue) -> None:
         assert bool(catalogue.read(read_told, HUGE, day).events) is is_news
 
 
+@pytest.mark.ci_cases("lists")
 @pytest.mark.parametrize("look", [lists, domains, pages, news])
-@pytest.mark.proof
 def test_no_page_reads_more_than_it_shows(
     watched: Watched, look: Callable[[Catalogue], None]
 ) -> None:
@@ -177,7 +179,7 @@ def test_no_page_reads_more_than_it_shows(
         assert "ads" not in {n["Relation Name"] for n in scans}
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_bound_notices_a_scan(watched: Watched) -> None:
     scan = "SELECT sum(days_shown) FROM ads"
 

@@ -20,6 +20,8 @@ from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.engine import make_engine
 from tests.contract.pages_rig import NOON, ad, fetched, lease_of, page, row, walk
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 SHOES = DomainName("shoes.example")
 
@@ -29,6 +31,7 @@ def run(engine: Engine, statement: str, **values: object) -> None:
         connection.execute(text(statement), values)
 
 
+@pytest.mark.quick
 def test_an_unknown_domain_has_an_empty_page(catalogue: Catalogue) -> None:
     found = catalogue.domain_page(DomainQuery(SHOES))
 
@@ -107,7 +110,7 @@ def some_ads(today: datetime) -> Sequence[Ad]:
     ]
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("None")
 @pytest.mark.parametrize("on", [None, 1, 9, 35])
 def test_counters_agree_with_the_ads_on_every_day(
     engine: Engine, catalogue: Catalogue, on: int | None
@@ -139,7 +142,7 @@ def test_counters_agree_with_the_ads_on_every_day(
         assert {kind: figures.of(kind) for kind in Shown if figures.of(kind)} == counted
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("chosen4")
 @pytest.mark.parametrize(
     "chosen",
     [
@@ -194,7 +197,7 @@ def test_the_figures_of_a_domain_are_about_its_last_complete_check(
     assert found.figures[AdFormat.TEXT].active == 1
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_listed_ads_are_the_counted_ones(engine: Engine, database_url: str) -> None:
     fetched(engine, ad(1))
     reader = make_engine(database_url, application="test", pool_size=1, read_only=True)

@@ -49,6 +49,7 @@ def store(engine: Engine) -> None:
         )
 
 
+@pytest.mark.proof
 def test_a_reader_who_stops_frees_the_connection_and_a_failed_query_begins_no_file(
     engine: Engine,
 ) -> None:
@@ -79,6 +80,7 @@ def test_an_error_halfway_arrives_after_what_came_before_it() -> None:
         next(file)
 
 
+@pytest.mark.proof
 def test_a_file_has_each_chosen_ad_once(engine: Engine) -> None:
     store(engine)
     choices = [
@@ -101,6 +103,7 @@ def test_a_file_has_each_chosen_ad_once(engine: Engine) -> None:
             assert (len(found), len(keys)) == (count, count), (chosen, file_format)
 
 
+@pytest.mark.proof
 def test_the_words_of_ads_arrive_unchanged_but_never_as_a_formula(engine: Engine) -> None:
     store(engine)
 
@@ -116,6 +119,7 @@ def test_the_words_of_ads_arrive_unchanged_but_never_as_a_formula(engine: Engine
     assert boots["advertiser"] == "'+49 30 Boots"
 
 
+@pytest.mark.proof
 def test_ads_are_written_by_domain_and_newest_first_with_pacific_days(engine):
     store(engine)
     with engine.begin() as connection:

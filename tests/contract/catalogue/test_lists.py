@@ -109,6 +109,7 @@ def test_somebody_else_who_pays_is_named_first_until_they_have_gone_quiet(
     assert (found["quiet"].verdict, found["quiet"].is_warning) == (Verdict.OTHER, False)
 
 
+@pytest.mark.proof
 @pytest.mark.usefixtures("_stored")
 def test_a_check_that_waits_for_agreement_is_not_running(
     engine: Engine, catalogue: Catalogue
@@ -123,7 +124,7 @@ def test_a_check_that_waits_for_agreement_is_not_running(
     assert (found["quiet"].is_being_checked, found["quiet"].awaits_agreement) == (True, False)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.usefixtures("_stored")
 def test_a_long_list_takes_as_many_statements_as_a_short_one(
     engine: Engine, catalogue: Catalogue

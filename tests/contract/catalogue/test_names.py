@@ -15,6 +15,8 @@ from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
 from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 
+pytestmark = pytest.mark.proof
+
 STORED = """
 INSERT INTO domains (domain, title, ads) VALUES
     ('bluebird-outdoor.example', NULL, 1200), ('bluebird.example', NULL, 3),
@@ -75,6 +77,7 @@ def test_advertisers_are_found_by_any_part_of_their_name(
     assert [(hit.advertiser_id, hit.ads, hit.domains) for hit in hits] == found
 
 
+@pytest.mark.quick_cases("bluebrid-outdor-bluebird-outdoor.example")
 @pytest.mark.parametrize(
     ("typed", "meant"),
     [
@@ -94,7 +97,7 @@ def test_a_misspelled_domain_is_recognized(
     assert found == ([meant] if meant else [])
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("sumit resale-summit resale")
 @pytest.mark.parametrize(
     ("typed", "meant"),
     [

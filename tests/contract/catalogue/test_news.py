@@ -23,6 +23,8 @@ from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.support.told import Told, read_told
 from tests.support.wordings import judge_now
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 SHOES = DomainName("shoes.example")
 HATS = DomainName("hats.example")
@@ -166,7 +168,7 @@ def test_advertisers_come_and_go(engine: Engine, catalogue: Catalogue) -> None:
     assert (news.data["new_ads"], news.status.quiet, news.status.active) == (5, 1, 8)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Catalogue) -> None:
     checked(engine, 10, started(60, 1, last_shown=ago(4)), started(60, 2))
     checked(engine, 1, *(started(3, number) for number in range(3, 9)), started(300, 9))
@@ -186,7 +188,7 @@ def test_a_wording_is_new_if_only_new_ads_have_it(engine: Engine, catalogue: Cat
     )
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalogue):
     checked(engine, 10, started(60, 1), started(300, 2, last_shown=ago(100)))
     checked(engine, 1, started(3, 3), started(3, 4), started(3, 5))
@@ -210,7 +212,7 @@ def test_a_wording_is_no_news_while_an_older_active_ad_is_unread(engine, catalog
     assert new["text"] == "We Sell Gift Cards"
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_weightiest_news_come_first(engine: Engine, catalogue: Catalogue) -> None:
     """Each domain had one ad, and has another since."""
     stranger = {"advertiser_id": "AR07", "advertiser_name": "Summit Resale"}
@@ -278,6 +280,7 @@ def test_somebody_else_who_resumes_an_old_ad_is_a_warning_once(engine, catalogue
     assert not since(catalogue, 4).events
 
 
+@pytest.mark.quick
 def test_new_ads_of_somebody_else_are_a_warning_with_the_name(engine, catalogue):
     checked(engine, 10, started(200, 1), started(200, 2, **STRANGER))
     mark(engine)
@@ -287,7 +290,7 @@ def test_new_ads_of_somebody_else_are_a_warning_with_the_name(engine, catalogue)
     assert since(catalogue, 8).data["is_warning"]
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("3")
 @pytest.mark.parametrize("count", [3, 40])
 def test_a_takedown_is_believed_at_the_second_check_and_news_goes_on(engine, catalogue, count):
     checked(engine, 20, *(started(60, number, **STRANGER) for number in range(count)))
@@ -312,7 +315,6 @@ def test_one_empty_answer_between_good_ones_is_no_takedown(engine, catalogue):
     assert not since(catalogue, 18).events
 
 
-@pytest.mark.proof
 def test_a_large_domain_reports_new_wordings_and_what_they_rest_on(engine, catalogue):
     run(engine, """INSERT INTO facts VALUES ('settings of workers', '{"PPCFETCH_PREVIEWS": 10}')""")
     checked(engine, 10, *(started(60, number) for number in range(13)))
@@ -327,7 +329,7 @@ def test_a_large_domain_reports_new_wordings_and_what_they_rest_on(engine, catal
     )
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_an_old_wording_is_known_in_another_spelling_and_not_by_its_beginning(engine, catalogue):
     checked(engine, 10, *(started(400, number, last_shown=ago(300)) for number in range(30)))
     checked(engine, 1, started(3, 40), started(3, 41))
@@ -342,7 +344,6 @@ def test_an_old_wording_is_known_in_another_spelling_and_not_by_its_beginning(en
     ]
 
 
-@pytest.mark.proof
 def test_a_price_has_changed_even_while_the_old_one_runs(engine, catalogue):
     checked(engine, 10, started(60, 1, last_shown=ago(4)), started(60, 2))
     checked(engine, 1, started(3, 3))

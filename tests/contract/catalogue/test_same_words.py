@@ -93,6 +93,7 @@ def finds(connection, typed, headline, description=None):
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("other")
 @pytest.mark.parametrize(
     ("cases", "expected"), [(SAME, True), (OTHER, False)], ids=["same", "other"]
 )
@@ -120,6 +121,7 @@ def test_and_finds_the_sign_among_other_words(connection):
     assert finds(connection, "outlet pike and perch", "Pike&Perch Outlet")
 
 
+@pytest.mark.proof
 def test_no_text_is_too_much_for_the_index(connection):
     chain = "-".join(f"{chr(0x430 + place % 29)}{place}x" for place in range(3_000))
 

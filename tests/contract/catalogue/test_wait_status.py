@@ -94,6 +94,7 @@ def run(engine: Engine, *statements: str) -> None:
             connection.execute(text(statement))
 
 
+@pytest.mark.quick_cases("a running check is not in the queue")
 @pytest.mark.parametrize(("given", "expected"), EXAMPLES.values(), ids=EXAMPLES)
 def test_the_wait_status(
     engine: Engine, catalogue: Catalogue, given: list[str], expected: dict[str, Any]
@@ -106,6 +107,7 @@ def test_the_wait_status(
     assert {name: getattr(waiting, name) for name in expected} == expected
 
 
+@pytest.mark.proof
 def test_the_typical_duration_is_the_median(engine: Engine, catalogue: Catalogue) -> None:
     for seconds in (2, 10, 40):
         fetched(engine, ad(1), domain=f"{seconds}.example")

@@ -14,6 +14,8 @@ from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.alarms.backups import FailingBackup
 from tests.support.programs import require
 
+pytestmark = pytest.mark.proof
+
 START = datetime(2027, 1, 5, 9, tzinfo=UTC)
 DAY, HOUR = timedelta(days=1), timedelta(hours=1)
 MORE_THAN_ANY_DISK = 2**70
@@ -78,7 +80,6 @@ def test_a_site_without_checks_or_with_invented_ads_gets_no_backup(commands, fol
     assert not folder.exists()
 
 
-@pytest.mark.proof
 def test_only_intact_automatic_backups_of_this_database_are_deleted(commands, backups, folder):
     run_on_days(backups, 0)
     commands.database.run("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
@@ -96,7 +97,6 @@ def test_only_intact_automatic_backups_of_this_database_are_deleted(commands, ba
     assert (folder / "automatic-mine.backup").exists()
 
 
-@pytest.mark.proof
 def test_backups_go_on_after_the_clock_is_set_back(backups, folder):
     run_on_days(backups, 100, 101, 102, 0, 1)
 
@@ -118,6 +118,7 @@ def test_a_backup_that_would_fill_the_disk_deletes_nothing_and_is_an_alarm(
     assert cause() is None
 
 
+@pytest.mark.quick
 def test_a_failed_backup_is_tried_again_after_an_hour(commands, backups, folder):
     folder.write_text("somebody's file")
     backups.back_up_if_due(START)
@@ -162,7 +163,7 @@ def test_a_success_clears_no_failure_of_the_other_kind(commands, backups, folder
     assert "the automatic backup failed" in make_cause(commands)().message
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_restore_does_not_bring_back_a_failure(commands, backups, folder, empty_database_url):
     fail_once(commands, folder, START)
     run_on_days(backups, 0)

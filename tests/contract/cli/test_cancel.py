@@ -9,6 +9,7 @@ from ppcfetch.queue.postgres.kinds import enqueue_jobs
 from tests.contract.cli.commands_rig import NOWHERE
 
 
+@pytest.mark.proof
 def test_a_running_check_keeps_its_page_and_saves_no_other_even_without_redis(commands):
     rig = commands.database
     job, other = rig.queued("a.example"), rig.queued("b.example")

@@ -20,6 +20,7 @@ def findings_with(commands, script):
         return commands.findings()
 
 
+@pytest.mark.quick_cases("77-90-expires on")
 @pytest.mark.parametrize(
     ("age", "days", "alarm"),
     [(75, 90, ""), (77, 90, "expires on"), (91, 90, "expired on"), (3, 6, ""), (1, 36_500, "")],
@@ -40,6 +41,7 @@ def test_an_alarm_begins_when_the_renewal_is_overdue(commands, tmp_path, *, age,
     assert alarm in found["alarm"]["found"] if alarm else "alarm" not in found
 
 
+@pytest.mark.proof
 def test_a_site_that_cannot_be_reached_is_a_warning_and_no_alarm(commands):
     def reset_the_handshake(connection):
         connection.reset()

@@ -24,7 +24,8 @@ def put(file, content="mine"):
     return file
 
 
-@pytest.mark.quick_cases("case0")
+@pytest.mark.proof
+@pytest.mark.ci_cases("case0")
 @pytest.mark.parametrize("case", CASES)
 def test_a_folder_with_our_names_is_refused_and_left_as_it_is(tmp_path, case):
     command, name = case

@@ -9,6 +9,8 @@ from tests.contract.cli.commands_rig import NOWHERE, Commands
 from tests.contract.database_rig import an_ad
 from tests.contract.operations.test_alarms import problems
 
+pytestmark = pytest.mark.proof
+
 
 def dead_jobs(commands: Commands, *domains: str) -> list[int]:
     """Return jobs that have just died."""
@@ -43,7 +45,7 @@ def test_a_list_that_is_cut_says_how_to_continue(commands: Commands, command: li
     assert ("a.example" in cut.stdout, whole.stderr) == (False, "")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_superseded_jobs_need_no_decision(commands: Commands) -> None:
     rig, domains = commands.database, [f"{name}.example" for name in "abcdefg"]
     *superseded, last = dead_jobs(commands, *domains)
@@ -113,7 +115,7 @@ def test_without_redis_the_row_changes_all_the_same(
     assert commands.database.row(job_id).state is state
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("chosen3-retried3")
 @pytest.mark.parametrize(
     ("chosen", "retried"),
     [
@@ -150,6 +152,7 @@ def test_a_retried_job_continues_or_starts_over(
     assert bool(rig.row(lease.job.id).checkpoint) is continues
 
 
+@pytest.mark.quick_cases("arguments0")
 @pytest.mark.parametrize("arguments", [["retry"], ["retry", "1", "--all"], ["discard", "1"]])
 def test_jobs_must_be_chosen_and_a_discard_needs_a_reason(
     commands: Commands, arguments: list[str]

@@ -18,6 +18,8 @@ from tests.contract.ad_content.content_rig import Content, image, text_ad
 from tests.contract.cli.commands_rig import NOWHERE, Commands
 from tests.contract.database_rig import an_ad
 
+pytestmark = pytest.mark.proof
+
 
 def explained(commands: Commands, what: object) -> dict[str, Any]:
     """Return the explanation of a job or domain."""
@@ -83,6 +85,7 @@ def waiting_for_a_permit(commands: Commands, limits: PaceLimits) -> int:
     return lease.job.id
 
 
+@pytest.mark.quick_cases("ends_at = now() + interval '9 days'-is used up-buy more searches")
 @pytest.mark.parametrize(
     ("quota", "why", "what_next"),
     [
@@ -103,6 +106,7 @@ def test_a_job_that_waits_for_the_provider_does_not_blame_the_rate_limit(
     assert what_next in found["next"]
 
 
+@pytest.mark.quick
 def test_a_job_blames_the_rate_limit_only_until_the_daily_budget_is_used(
     commands: Commands,
 ) -> None:
@@ -128,6 +132,7 @@ def test_without_redis_it_says_what_the_rows_say(commands: Commands) -> None:
     assert (found["place"], found["state"]) == ("unknown: Redis does not answer", "queued")
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize("what", ["0", "99999999999999999999"])
 def test_a_number_that_no_job_can_have_is_a_wrong_argument(commands: Commands, what: str) -> None:
     assert commands.run("explain", what).exit_code == 2
@@ -159,7 +164,6 @@ def test_people_read_check_where_programs_read_walk(commands: Commands) -> None:
         assert '"walk"' in commands.run(*command, "--json").stdout
 
 
-@pytest.mark.proof
 def test_the_check_is_described_before_its_job(commands: Commands) -> None:
     asked = commands.database.ask()
     lease = commands.database.lease(asked.jobs[0][0])
@@ -198,7 +202,6 @@ def test_a_checked_domain_says_how_many_of_its_ads_are_still_to_be_read(commands
     assert listed.lower().split().count("error") == 1  # the name of the column
 
 
-@pytest.mark.proof
 def test_doctor_warns_when_nothing_reads_the_words_in_pictures(commands):
     content = Content(commands.database)
     content.walked(text_ad(1, image(1)))
@@ -209,7 +212,6 @@ def test_doctor_warns_when_nothing_reads_the_words_in_pictures(commands):
     assert found["found"] == "nothing reads them, so most text ads get no words; ads waiting: 1"
 
 
-@pytest.mark.proof
 def test_doctor_says_how_many_pictures_wait_for_which_model(commands):
     content = Content(commands.database)
     content.walked(text_ad(1, image(1)), text_ad(2, image(1)), text_ad(3, image(2)))

@@ -9,6 +9,7 @@ from tests.contract.cli.commands_rig import Commands
 SHOP = "shop.example"
 
 
+@pytest.mark.quick_cases("True-options1-1")
 @pytest.mark.parametrize(
     ("is_fresh", "options", "jobs"), [(True, [], 2), (True, ["--if-stale"], 1), (False, [], 1)]
 )
@@ -26,6 +27,7 @@ def test_a_fresh_domain_is_only_read_again_on_request(
     assert len(commands.json("jobs")) == jobs
 
 
+@pytest.mark.proof
 def test_scripts_and_waiting_users_hear_that_a_domain_is_fresh(commands: Commands) -> None:
     commands.database.write(commands.database.lease(commands.database.queued(SHOP)), last=True)
 
@@ -37,6 +39,7 @@ def test_scripts_and_waiting_users_hear_that_a_domain_is_fresh(commands: Command
     assert "is fresh" in answer["reason"]
 
 
+@pytest.mark.proof
 def test_a_paused_pool_is_named_on_standard_error(commands: Commands) -> None:
     commands.database.pauses.pause(
         Pool.INTERACTIVE, OperatorAction("ann", AuditAction.PAUSE, "a look")

@@ -22,6 +22,8 @@ from tests.support.logins import as_login
 from tests.support.restoring import restore_and_open
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 ASH, OAK = "ash.example", "oak.example"
 ASH_LTD, AGENCY = f"AR{1:020}", f"AR{2:020}"
 FORGETTING = OperatorAction("olga", AuditAction.FORGET)
@@ -78,6 +80,7 @@ def tables_naming(postgres, word):
     }
 
 
+@pytest.mark.quick
 def test_every_table_that_can_name_a_domain_is_known_to_forget(postgres):
     columns = postgres.run(
         "SELECT table_name, column_name FROM information_schema.columns"
@@ -311,6 +314,7 @@ def test_a_link_that_names_an_advertiser_keeps_only_the_domain_of_its_brand_ads(
     assert values(postgres, "SELECT advertiser_id FROM brand_ads") == [ASH_LTD]
 
 
+@pytest.mark.quick
 def test_an_alert_drops_the_advertisers_whose_last_brand_ad_is_forgotten(commands):
     postgres, reviewed = commands.database, f"AR{3:020}"
     look_up(postgres, ASH, (ASH_LTD, 1), (AGENCY, 2), (reviewed, 3))
@@ -329,6 +333,7 @@ def test_an_alert_drops_the_advertisers_whose_last_brand_ad_is_forgotten(command
     assert values(postgres, "SELECT claim FROM revised_claims") == []
 
 
+@pytest.mark.quick
 def test_an_advertiser_stays_while_a_guests_watch_of_it_is_paused(commands):
     add_ann(commands.database)
     commands.database.run(WATCH_ASH, ash=ASH_LTD)
@@ -339,6 +344,7 @@ def test_an_advertiser_stays_while_a_guests_watch_of_it_is_paused(commands):
     assert "ann@agency.example watches it." in str(refusal)
 
 
+@pytest.mark.quick
 def test_a_domain_that_is_being_checked_stays(commands):
     job = commands.database.queued(ASH)
 

@@ -10,6 +10,8 @@ from ppcfetch.pool import Pool
 from tests.contract.cli.commands_rig import Commands
 from tests.support.workbooks import xlsx
 
+pytestmark = pytest.mark.proof
+
 LIST = """domain
 bluebird.example
 not a domain
@@ -51,7 +53,6 @@ def test_each_outdated_domain_is_requested_once_in_bulk(commands: Commands, list
     assert jobs(commands) == [("bluebird.example", "bulk"), ("shop.example", "bulk")]
 
 
-@pytest.mark.proof
 def test_a_repeated_import_skips_active_and_fresh_domains(commands: Commands, listed: str) -> None:
     first = commands.run("import", listed)
     rig = commands.database
@@ -83,6 +84,7 @@ def test_each_import_waits_in_a_line_of_its_own(commands: Commands, tmp_path: Pa
     ]
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize(
     ("content", "error"),
     [
@@ -107,6 +109,7 @@ def test_a_list_that_cannot_be_used_is_named(
     assert error in str(result.exception)
 
 
+@pytest.mark.quick
 def test_an_unknown_column_is_named(commands: Commands, listed: str) -> None:
     result = commands.run("import", listed, "--column", "rival")
 
@@ -129,7 +132,6 @@ def test_a_file_that_is_too_large_requests_nothing(commands: Commands) -> None:
     assert "at most 32 MiB" in str(result.exception)
 
 
-@pytest.mark.proof
 def test_after_an_interruption_it_says_what_was_done_and_where_to_continue(
     commands: Commands,
 ) -> None:
@@ -165,7 +167,7 @@ def test_an_import_can_be_kept_as_a_list_of_a_person(commands: Commands, listed:
     assert commands.run("import", listed, "--list", "Clients").exit_code == 2
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("options0")
 @pytest.mark.parametrize("options", [(), ("--dry-run",)])
 def test_too_many_for_a_list_are_refused_before_anything_is_stored(commands, options):
     """Those that are in the list already count as well."""
@@ -181,7 +183,6 @@ def test_too_many_for_a_list_are_refused_before_anything_is_stored(commands, opt
     assert jobs(commands) == []
 
 
-@pytest.mark.proof
 def test_it_names_the_column_and_offers_the_others(commands):
     book = xlsx(Sheet=[["Site", "Main rival"], ["fir.example", "oak.example"]])
 
@@ -195,6 +196,7 @@ def test_it_names_the_column_and_offers_the_others(commands):
     assert [subject for subject, _ in jobs(commands)] == ["fir.example", "oak.example"]
 
 
+@pytest.mark.quick
 def test_only_a_stored_domain_may_have_an_unknown_ending(commands):
     commands.run("fetch", "old.corp")
 
@@ -216,6 +218,7 @@ def test_an_import_sets_the_role_only_when_asked(commands, listed):
     assert commands.run("import", listed, "--role", "rival").exit_code == 2
 
 
+@pytest.mark.quick
 def test_an_import_takes_the_roles_of_new_rows_from_a_table(commands, tmp_path):
     commands.database.person(7)
     file = tmp_path / "roles.csv"

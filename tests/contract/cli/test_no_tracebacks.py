@@ -30,6 +30,7 @@ def without_redis(commands: Commands, _empty: str) -> None:
 
 
 @pytest.mark.quick_cases("without_tables")
+@pytest.mark.ci_cases("without_redis", "without_tables")
 @pytest.mark.parametrize("spoil", [without_tables, without_rights, without_redis])
 def test_no_command_ends_with_a_traceback(
     commands: Commands, empty_database_url: str, spoil: Callable[[Commands, str], None]

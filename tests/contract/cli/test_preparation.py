@@ -71,7 +71,6 @@ def folder(commands, tmp_path):
     os.close(lock)
 
 
-@pytest.mark.quick
 def test_a_new_folder_gets_a_watched_list_once_and_no_news_but_from_checks(folder):
     folder.start()
     folder.assert_ready()
@@ -83,6 +82,7 @@ def test_a_new_folder_gets_a_watched_list_once_and_no_news_but_from_checks(folde
     assert folder.run("SELECT FROM lists") == []
 
 
+@pytest.mark.ci_cases("list_watches")
 @pytest.mark.parametrize("table", ["users", "list_domains", "list_watches"])
 def test_the_next_start_finishes_one_that_was_interrupted(folder, table):
     database = folder.commands.database
@@ -153,6 +153,7 @@ def test_a_list_without_the_demos_client_loses_the_invented_rivals_too(folder, a
     assert len(folder.run("SELECT FROM lists")) == len(added)
 
 
+@pytest.mark.ci_cases("saved ad")
 @pytest.mark.parametrize(
     "work",
     [

@@ -17,6 +17,7 @@ main()
 """
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("command", "named", "otherwise"),
     [

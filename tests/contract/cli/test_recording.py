@@ -88,9 +88,7 @@ def recorder(commands, emulator, tmp_path):
     return made
 
 
-@pytest.mark.quick_cases(
-    "google-captcha_redirect", "searchapi-quoted_request", "serpapi-renamed_ads"
-)
+@pytest.mark.proof
 @pytest.mark.parametrize("case", FAILURES, ids=lambda case: "-".join(case[:2]))
 def test_a_failure_is_recorded_read_and_replayed(recorder, case):
     source, fault, status, advice = case
@@ -115,6 +113,7 @@ def test_a_failure_is_recorded_read_and_replayed(recorder, case):
     assert len(replayed["exchanges"]) == len(recording["exchanges"])
 
 
+@pytest.mark.quick_cases("serpapi")
 @pytest.mark.parametrize("source", REAL_SOURCES)
 def test_a_recording_and_a_bare_response_give_the_same_ads(recorder, source):
     recorder.use(source)
@@ -131,7 +130,7 @@ def test_a_recording_and_a_bare_response_give_the_same_ads(recorder, source):
     )
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_only_an_option_allows_a_twenty_first_request(recorder):
     recorder.use("searchapi")
 
@@ -147,7 +146,7 @@ def test_only_an_option_allows_a_twenty_first_request(recorder):
     assert "the recording has no response" in beyond["exchanges"][-1]["response"]["body"]
 
 
-@pytest.mark.quick_cases("google")
+@pytest.mark.proof
 @pytest.mark.parametrize("source", REAL_SOURCES)
 def test_an_advertiser_is_replayed_under_its_new_id(recorder, source):
     recorder.use(source)
@@ -161,6 +160,7 @@ def test_an_advertiser_is_replayed_under_its_new_id(recorder, source):
     assert len(recorder.read().stdout.splitlines()) == 3
 
 
+@pytest.mark.quick_cases("False")
 @pytest.mark.parametrize("is_json", [False, True])
 def test_nothing_tells_who_has_recorded(recorder, is_json):
     recorder.use("serpapi")
@@ -224,6 +224,7 @@ def test_what_cannot_be_read_is_refused_with_the_reason(recorder):
         assert reason in str(error)
 
 
+@pytest.mark.proof
 def test_only_a_recording_is_replaced_and_nothing_is_requested_otherwise(recorder):
     recorder.record(DOMAIN, "--max-requests", "1")
     assert recorder.record(SMALL)[1]["domain"] == SMALL
@@ -237,6 +238,7 @@ def test_only_a_recording_is_replaced_and_nothing_is_requested_otherwise(recorde
     assert (theirs.read_text(), recorder.emulator.calls.requests()["total"]) == ("{}", requests)
 
 
+@pytest.mark.proof
 def test_saved_responses_replace_only_those_of_an_earlier_verification(recorder):
     folder = recorder.file.parent / "saved"
     verify = ["archive", "verify", "--save", str(folder)]

@@ -17,6 +17,8 @@ from ppcfetch.pool import Pool
 from tests.contract.cli.commands_rig import Commands
 from tests.support.servers.embedded import Databases, libpq
 
+pytestmark = pytest.mark.proof
+
 FORGET = """
 CREATE FUNCTION forget() RETURNS event_trigger LANGUAGE plpgsql AS $$
 BEGIN
@@ -92,7 +94,7 @@ def test_our_limits_hold_on_a_server_that_resets_them_at_login(commands: Command
         assert "connection settings" not in commands.findings()
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("replica-read-only-no")
 @pytest.mark.parametrize(
     ("setting", "value"),
     [
@@ -124,6 +126,7 @@ def test_a_full_redis_is_named_with_what_to_do(commands: Commands, redis: Redis)
     assert "raise maxmemory" in finding["advice"]
 
 
+@pytest.mark.quick
 def test_an_almost_full_redis_is_named_with_what_to_do(commands: Commands) -> None:
     commands.report_memory(0.95)
 
@@ -171,6 +174,7 @@ def test_commands_that_a_redis_user_may_not_send_are_named(
     assert "XCLAIM, SCAN" in found["found"]
 
 
+@pytest.mark.quick
 def test_a_cluster_is_named_as_such() -> None:
     class Node(Redis):
         def execute_command(self, *_args: object, **_options: object) -> None:

@@ -5,6 +5,8 @@ import io
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
+
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.pages_rig import ad, fetched
 
@@ -50,6 +52,7 @@ def test_an_empty_domain_does_not_export_all_domains(commands: Commands) -> None
     assert "the domain is empty" in refused.stderr
 
 
+@pytest.mark.proof
 def test_a_domain_that_nobody_has_looked_up_cannot_be_exported(commands: Commands) -> None:
     refused = commands.run("export", "never.example")
 
@@ -57,6 +60,7 @@ def test_a_domain_that_nobody_has_looked_up_cannot_be_exported(commands: Command
     assert "nobody has looked up never.example" in str(refused.exception)
 
 
+@pytest.mark.proof
 def test_an_export_of_all_domains_names_the_advertisers_whose_ads_it_leaves_out(commands):
     advertiser = f"AR{1:020}"
     shared, other = (replace(ad(number), advertiser_id=advertiser) for number in (1, 2))
@@ -93,6 +97,7 @@ def test_an_export_is_filtered_and_says_what_it_cannot_tell(commands):
         assert (refused.exit_code, words in refused.stderr) == (2, True)
 
 
+@pytest.mark.proof
 def test_the_ads_of_a_list_are_one_file(commands: Commands) -> None:
     for number, domain in enumerate((SHOP, "hats.example", "other.example")):
         fetched(commands.database.engine, ad(number), domain=domain)

@@ -75,6 +75,7 @@ def folder(commands, provider, tmp_path, monkeypatch):
     return Folder(commands, file)
 
 
+@pytest.mark.quick_cases("serpapi")
 @pytest.mark.parametrize("source", PROVIDERS)
 def test_a_script_sets_everything_up_without_a_billed_search(folder, provider, source):
     before = folder.file.read_text()
@@ -96,6 +97,7 @@ def test_a_script_sets_everything_up_without_a_billed_search(folder, provider, s
     assert folder.file.stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.proof
 def test_the_settings_with_which_the_source_was_tested_are_saved(folder):
     with proxies.running(proxies.forward) as [proxy]:
         tested = {"proxies": proxy.address(), "archive_control_domain": "ads-40.example"}
@@ -226,6 +228,7 @@ def test_a_variable_that_would_replace_an_answer_is_named(folder):
     assert "Unset PPCFETCH_SOURCE in this shell" in done.stderr
 
 
+@pytest.mark.proof
 def test_invented_ads_are_not_mixed_with_real_ones(folder):
     folder.commands.run("db", "kind", "invented")
     folder.commands.database.run("INSERT INTO domains (domain, ads) VALUES ('shop.example', 3)")
@@ -245,6 +248,7 @@ def test_a_new_address_takes_the_demo_account_over(folder):
     assert not folder.commands.database.run("SELECT FROM password_links")
 
 
+@pytest.mark.proof
 def test_beside_an_account_of_ones_own_the_demo_account_is_disabled(folder):
     folder.commands.run("user", "add", DEMO_EMAIL, "--operator", "--link")
     folder.commands.run("user", "add", OWN, "--link")

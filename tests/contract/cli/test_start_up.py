@@ -25,6 +25,7 @@ def test_the_help_lists_commands_without_importing_them(tmp_path):
     assert "Write the database to a file." in run(tmp_path, "--help")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("in_file", "in_environment", "folder"), [("", "", "var"), ("a", "", "a"), ("a", "b", "b")]
 )

@@ -20,6 +20,8 @@ from ppcfetch.wiring.worker import open_worker
 from tests.contract.cli.commands_rig import NOWHERE, Commands
 from tests.contract.database_rig import LEASE
 
+pytestmark = pytest.mark.proof
+
 
 def interactive(commands: Commands) -> dict[str, Any]:
     """Return the status of the interactive pool."""
@@ -41,7 +43,6 @@ def test_rows_and_messages_that_match_have_no_difference(commands: Commands) -> 
     assert "agree" in commands.run("status", "--ledger").stdout
 
 
-@pytest.mark.proof
 def test_a_line_that_is_counted_in_part_says_so_although_few_are_due(commands: Commands) -> None:
     add_jobs = """
         INSERT INTO jobs (kind, pool, subject, admitted, due_at)
@@ -57,7 +58,6 @@ def test_a_line_that_is_counted_in_part_says_so_although_few_are_due(commands: C
     assert "7 or more" in commands.run("status").stdout
 
 
-@pytest.mark.proof
 def test_jobs_without_a_message_and_messages_without_a_job_are_named(commands: Commands) -> None:
     missing = commands.database.queued("a.example")
     elsewhere = commands.database.queued("b.example")
@@ -84,7 +84,6 @@ def test_without_redis_the_rows_are_shown_alone(commands: Commands) -> None:
     assert {row["messages_waiting"], row["ledger_difference"], row["workers"]} == {None}
 
 
-@pytest.mark.proof
 def test_a_pause_and_workers_are_shown(commands: Commands) -> None:
     commands.start_worker("host1 pid 7 release 0.9 uuid")
     commands.database.pauses.pause(
@@ -102,6 +101,7 @@ def test_a_pause_and_workers_are_shown(commands: Commands) -> None:
     )
 
 
+@pytest.mark.quick
 def test_a_worker_whose_job_beats_is_not_gone_after_both_servers_restarted(commands):
     """Redis has lost the worker's name, and its row has expired during the outage."""
     rig = commands.database
@@ -116,6 +116,7 @@ def test_a_worker_whose_job_beats_is_not_gone_after_both_servers_restarted(comma
     assert f"Worker {name} is gone; its jobs wait" in commands.run("status").stdout
 
 
+@pytest.mark.quick
 def test_lists_keep_a_domain_whole_in_a_narrow_terminal(commands):
     rig, domain = commands.database, "the-bluebird-outdoor-company.example"
     rig.jobs.settle([(rig.lease(rig.queued(domain)), Dead("the archive rejects the request"))])
@@ -127,7 +128,7 @@ def test_lists_keep_a_domain_whole_in_a_narrow_terminal(commands):
         assert [len(line) <= 80 for line in shown.splitlines()] == [True] * 3, shown
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_last_page_is_told_after_its_job_has_ended(commands: Commands) -> None:
     before = interactive(commands)["last_page_seconds_ago"]
     lease = commands.database.lease(commands.database.queued())
@@ -175,7 +176,6 @@ def test_an_alarm_is_the_first_line_and_the_exit_code(commands: Commands) -> Non
     assert "ALARM" in commands.run("status", "--json").stderr
 
 
-@pytest.mark.proof
 def test_a_failing_maintenance_task_is_shown_by_three_commands(commands: Commands) -> None:
     job_id = commands.database.queued()
     commands.database.due.replace_errors({"published": "disk full"})
@@ -211,7 +211,6 @@ def test_doctor_names_settings_on_which_site_and_workers_disagree(commands: Comm
     )
 
 
-@pytest.mark.proof
 def test_doctor_does_not_need_the_source_of_the_site(commands: Commands) -> None:
     theirs = load_settings(source="serpapi").shared
     record_shared_settings(commands.database.engine, "the site", theirs)
@@ -225,7 +224,6 @@ def test_doctor_does_not_need_the_source_of_the_site(commands: Commands) -> None
     assert found == "PPCFETCH_ASK_ABOVE_PAGES is 20 for the site, 5 for workers"
 
 
-@pytest.mark.proof
 def test_a_worker_tells_with_which_settings_it_started(commands: Commands) -> None:
     settings = load_settings(
         database_url=commands.database_url,
@@ -239,7 +237,6 @@ def test_a_worker_tells_with_which_settings_it_started(commands: Commands) -> No
     assert found == "PPCFETCH_STALE_HOURS is 48.0 for workers, 24.0 for this command"
 
 
-@pytest.mark.proof
 def test_doctor_notices_a_proxy_that_the_settings_do_not_mention(commands: Commands) -> None:
     counts.take()
     counts.count_metric(counts.UNKNOWN_PROXY_METRIC)

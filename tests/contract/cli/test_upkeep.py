@@ -23,6 +23,8 @@ from tests.support.programs import require
 from tests.support.source import ROOT
 from tests.support.stoppages import stop_checks
 
+pytestmark = pytest.mark.proof
+
 
 def test_an_upgrade_names_the_space_that_it_needs_and_each_step(commands, empty_database_url):
     *_, before, last_but_one, last = migrate.revisions()
@@ -69,7 +71,6 @@ def test_doctor_gives_the_age_of_the_last_backup_that_was_completed(commands, tm
     assert found["verdict"] != "good"
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("trouble", ["failed", "overdue"])
 def test_a_failed_or_overdue_backup_is_an_alarm(commands, tmp_path, trouble):
     good, bad = str(tmp_path / "file"), str(tmp_path / "missing" / "file")
@@ -105,12 +106,14 @@ def backup_alarm(commands, folder=None):
     return problem and problem.message
 
 
+@pytest.mark.quick
 def test_a_first_backup_that_fails_is_an_alarm_even_on_a_laptop(commands, tmp_path):
     commands.run("backup", str(tmp_path / "missing" / "file"))
 
     assert "no such file or directory), and no backup is" in backup_alarm(commands, tmp_path)
 
 
+@pytest.mark.quick
 def test_a_site_with_real_ads_is_told_that_it_has_never_made_a_backup(commands, tmp_path):
     rig = commands.database
     rig.run("INSERT INTO facts VALUES ('kind of ads', 'real')")
@@ -151,7 +154,6 @@ def test_the_image_refuses_a_backup_that_would_vanish_and_raises_the_alarm(comma
     assert commands.run("backup", "-").exit_code == 0
 
 
-@pytest.mark.proof
 def test_a_data_folder_hides_its_files_from_git_and_no_others(tmp_path):
     require("git", found=shutil.which("git"))
     subprocess.run(["git", "init", "--quiet"], cwd=tmp_path, check=True)
@@ -166,6 +168,7 @@ def test_a_data_folder_hides_its_files_from_git_and_no_others(tmp_path):
     assert subprocess.check_output(status, cwd=tmp_path, text=True) == "?? restored/notes\n"
 
 
+@pytest.mark.quick
 def test_the_terminal_prints_a_refused_key_once_and_its_end(commands):
     engine, lines = commands.database.engine, []
     lease = timedelta(days=1)
@@ -188,7 +191,7 @@ def test_the_terminal_prints_a_refused_key_once_and_its_end(commands):
     assert ended == "Alarm provider_refuses has ended."
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_command_of_the_backup_service_writes_the_file_of_its_weekday(commands, tmp_path):
     unit = (ROOT / "deploy/systemd/ppcfetch-backup.service").read_text("utf-8")
     line = re.search("^ExecStart=(.*)", unit, re.MULTILINE)[1].replace("$$", "$").replace("%%", "%")
@@ -202,7 +205,7 @@ def test_the_command_of_the_backup_service_writes_the_file_of_its_weekday(comman
     assert commands.run("restore", "--check", str(file)).exit_code == 0
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_cron_line_of_the_manual_writes_the_file_of_its_weekday(commands, tmp_path):
     manual = (ROOT / "docs/backup.md").read_text("utf-8")
     line = re.search(r"^0 3 \* \* \* (cd .*)", manual, re.MULTILINE)[1]
@@ -219,7 +222,7 @@ def test_the_cron_line_of_the_manual_writes_the_file_of_its_weekday(commands, tm
     assert commands.run("restore", "--check", str(file)).exit_code == 0
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("SITE_URL-https://agency.example/ads-True")
 @pytest.mark.parametrize(
     ("setting", "value", "is_blocked"),
     [
@@ -243,7 +246,6 @@ def test_doctor_names_the_line_of_a_servers_settings_that_is_not_read(commands, 
     assert f"{file}, line 2: PPCFETCH_WINDOW is not read" in commands.run("doctor").stdout
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("hosts", ["", "localhost"])
 def test_doctor_warns_of_a_site_that_answers_to_any_host_name(commands, hosts):
     commands.settings |= {"PPCFETCH_HOST": "::", "PPCFETCH_TRUSTED_HOSTS": hosts}

@@ -39,6 +39,7 @@ def emulator(commands: Commands) -> Iterator[EmulatorServer]:
         yield server
 
 
+@pytest.mark.soak
 def test_the_result_decides_the_exit_code_and_doctor_repeats_it(
     commands: Commands, emulator: EmulatorServer, tmp_path: Path
 ) -> None:
@@ -66,10 +67,10 @@ def test_the_result_decides_the_exit_code_and_doctor_repeats_it(
         assert ours & theirs <= {None}
 
 
+@pytest.mark.quick_cases("captcha_redirect-0")
 @pytest.mark.parametrize(
     ("fault", "after"), [("captcha_redirect", 0), ("json_429", 3), ("empty_object", 0)]
 )
-@pytest.mark.quick
 def test_a_block_is_called_a_block_and_raises_no_alarm(commands, emulator, fault, after):
     behave(emulator, fault=fault, after_calls=after)
 
@@ -171,6 +172,7 @@ def test_workers_verify_once_then_weekly_while_they_check_and_after_a_job_has_di
     assert "does not answer as expected" not in commands.run("status").output
 
 
+@pytest.mark.ci_cases("serpapi")
 @pytest.mark.parametrize("source", PROVIDERS)
 def test_a_provider_is_verified_for_what_it_offers(commands, emulator, tmp_path, source):
     given = settings_for(source, emulator.url).items()

@@ -72,6 +72,7 @@ def test_an_edit_keeps_the_id_and_gives_the_new_words_a_new_address(visitor):
     assert visitor.read(after).words.description == "Order today."
 
 
+@pytest.mark.proof
 def test_a_picture_is_drawn_again_with_the_same_words(visitor):
     visitor.add(as_picture=True)
     [before] = visitor.ads()
@@ -83,6 +84,7 @@ def test_a_picture_is_drawn_again_with_the_same_words(visitor):
     assert "Tents From $80" in visitor.http.get("/_emulator/content/tents.example").text
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("domain", ["tiny-teapot.example", "ads-30.example"])
 def test_an_edit_of_a_generated_ad_changes_no_other_and_can_be_undone(visitor, domain):
     first, *others = before = visitor.ads(domain)
@@ -110,6 +112,7 @@ def test_what_cannot_be_done_is_refused_with_its_cause(visitor):
     assert visitor.ads() == (ad,)
 
 
+@pytest.mark.proof
 def test_a_market_is_shown_day_by_day(visitor):
     first = visitor.http.put("/_emulator/market", json={"seed": 1, "day": 0}).json()
     before = visitor.ads(first["rivals"][-1])

@@ -8,10 +8,11 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.proof
+
 ROOT = Path(__file__).parents[3]
 
 
-@pytest.mark.proof
 def test_the_emulator_starts_with_nothing_but_what_its_image_installs(tmp_path: Path) -> None:
     whole = (ROOT / "Dockerfile").read_text(encoding="utf-8")
     stage = whole.partition(" AS emulator\n")[2].partition("\nFROM ")[0]

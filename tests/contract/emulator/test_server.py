@@ -29,6 +29,7 @@ def test_the_process_says_where_it_listens_and_stops_cleanly(number: int) -> Non
     assert (rest, process.returncode) == ("", 0)
 
 
+@pytest.mark.proof
 def test_a_port_in_use_is_reported_in_one_sentence() -> None:
     with running_emulator() as server:
         command = [*COMMAND, str(server.server_port)]

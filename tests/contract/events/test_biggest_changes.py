@@ -74,6 +74,7 @@ def outline(row):
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("2-False-None")
 @pytest.mark.parametrize(
     ("seed", "with_act", "read_ads"),
     [(1, False, None), (2, False, None), (2, False, 30), (1, True, None), (4, True, 30)],
@@ -113,7 +114,7 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_
         assert (counted.count, impact_of(counted)) == (feed.count, pytest.approx(impact_of(feed)))
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize("read_ads", [None, 30])
 def test_the_runs_of_offers_give_a_move_the_same_reach_as_the_news(shop, read_ads):
     show(shop, list(market(Random(1))), read_ads)

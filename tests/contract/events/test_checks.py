@@ -46,6 +46,7 @@ def test_a_first_check_reports_the_last_week_and_fills_in_the_year(shop):
     assert row(shop.engine, "SELECT sum(ads) FROM events WHERE kind = 'new_ads'")["sum"] == 6
 
 
+@pytest.mark.soak
 def test_every_new_ad_is_counted_and_belongs_to_the_next_complete_check(shop):
     old = shop.ad(1, -90, 0)
     shop.check(-1, old)
@@ -67,6 +68,7 @@ def test_every_new_ad_is_counted_and_belongs_to_the_next_complete_check(shop):
     assert shop.events() == []
 
 
+@pytest.mark.soak
 def test_an_old_ad_that_is_found_late_is_filled_in_once(shop):
     ads = [shop.ad(1, -90, 0)]
     for number in (2, 3):
@@ -92,6 +94,7 @@ def test_an_advertiser_goes_quiet_and_comes_back_once_although_the_clock_is_set_
     assert told == [[], [], [quiet], [], [], [back]]
 
 
+@pytest.mark.soak
 def test_an_ad_is_news_although_the_check_before_was_dated_a_month_ahead(shop):
     shop.check(-1, shop.ad(1, -90, -1))
     shop.check(20, shop.ad(1, -90, -1))
@@ -102,6 +105,7 @@ def test_an_ad_is_news_although_the_check_before_was_dated_a_month_ahead(shop):
     assert shop.news() == [("new_ads", 0)]
 
 
+@pytest.mark.ci_cases("none left")
 @pytest.mark.parametrize("left", [0, 1], ids=["none left", "one left"])
 def test_a_takedown_lasts_through_checks_and_retention_until_ads_return(shop, left):
     ads = [shop.ad(number, -400, -201, f"AR0{min(number, 2)}") for number in range(1, 41)]
@@ -128,6 +132,7 @@ def test_a_takedown_lasts_through_checks_and_retention_until_ads_return(shop, le
     ]
 
 
+@pytest.mark.ci_cases("3-0-lost0")
 @pytest.mark.parametrize(("old", "young", "lost"), [(3, 0, []), (40, 0, []), (40, 2, [(2,)])])
 def test_ads_that_aged_out_are_no_takedown(shop, old, young, lost):
     ads = [shop.ad(number, -400, -366 if number < old else -300) for number in range(old + young)]
@@ -140,6 +145,7 @@ def test_ads_that_aged_out_are_no_takedown(shop, old, young, lost):
     assert rows(shop.engine, "SELECT FROM incomplete_checks") == []
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("number", [0, 200], ids=["an ad returns", "an ad starts"])
 def test_only_those_who_lost_their_ads_can_end_a_takedown(shop, number):
     shop.check(-6, *(shop.ad(one, -90, -6) for one in range(150)))
@@ -160,6 +166,7 @@ def test_only_those_who_lost_their_ads_can_end_a_takedown(shop, number):
     assert shop.news("ads_back", "ads") == [(1,)]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("number", [0, 200], ids=["an ad returns", "an ad starts"])
 def test_removed_ads_count_again_only_when_most_of_them_return(shop, number):
     def active():
@@ -179,6 +186,7 @@ def test_removed_ads_count_again_only_when_most_of_them_return(shop, number):
     assert active() == (40 + bool(number),) * 2
 
 
+@pytest.mark.soak
 def test_a_second_takedown_is_told_while_the_first_lasts(shop):
     shop.check(-6, shop.ad(1, -90, -6), shop.ad(2, -90, -6))
     for day, ads in ((-5, ()), (-4, ()), (-3, [shop.ad(3, -3, -3, "AR07")]), (-2, ()), (-1, ())):
@@ -215,6 +223,7 @@ def test_positions_are_in_the_order_of_commits(shop):
     assert rows(shop.engine, after, seen=seen) == [{"kind": "slow"}]
 
 
+@pytest.mark.soak
 def test_every_advertiser_of_a_crowded_domain_gets_its_past(shop):
     shop.check(0, *(shop.ad(number, -50, -40, f"AR{number:03}") for number in range(251)))
     shop.sweep()

@@ -35,6 +35,7 @@ def test_a_claim_rises_a_level_in_its_own_event_among_many_ads_with_both_prices(
     assert rows(shop.engine, SENT) == sent
 
 
+@pytest.mark.soak
 def test_an_offer_whose_ad_has_paused_before_takes_longer_to_end(shop):
     shop.check(-30, shop.ad(1, -90, -30))
     shop.says("20% Off Tents", 1)
@@ -47,6 +48,7 @@ def test_an_offer_whose_ad_has_paused_before_takes_longer_to_end(shop):
     assert told(shop) == ["No longer advertises: 20% Off Tents"]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("words", "label"), [("Tents", "No longer advertises"), ("", "No longer seen")]
 )
@@ -60,6 +62,7 @@ def test_no_offer_ends_while_a_newer_ad_has_no_words(shop, words, label):
     assert f"{label}: 20% Off Tents" in told(shop)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("before", "added", "is_told"), [(20, 40, True), (30, 20, False)])
 def test_a_share_is_counted_beyond_the_sample_of_an_offer(shop, before, added, is_told):
     shop.check(-5, *(shop.ad(number, -90, -5) for number in range(100)))
@@ -99,6 +102,7 @@ def test_a_row_says_which_of_a_headlines_offers_is_new(shop):
     ]
 
 
+@pytest.mark.ci_cases("Free Tasting Box | Try Our Best Teas for Free!")
 @pytest.mark.parametrize(
     "headline",
     [
@@ -119,6 +123,7 @@ def test_a_row_about_several_offers_of_one_headline_quotes_each_once(shop, headl
     assert not describe(row).folded
 
 
+@pytest.mark.ci_cases("-20--12")
 @pytest.mark.parametrize(("oldest", "later"), [(-20, -12), (-20, -2), (-5, -2)])
 def test_an_offer_in_the_earliest_known_ads_is_not_called_launched(shop, oldest, later):
     shop.check(0, shop.ad(1, oldest, 0), shop.ad(2, later, 0))
@@ -131,6 +136,7 @@ def test_an_offer_in_the_earliest_known_ads_is_not_called_launched(shop, oldest,
     ]
 
 
+@pytest.mark.soak
 def test_small_changes_in_recombined_ads_share_a_row(shop):
     shop.check(-5, *(shop.ad(number, -90, -5) for number in range(3)))
     for number, thing in enumerate(things := ("Tents", "Boots", "Stoves")):
@@ -157,6 +163,7 @@ def test_a_bare_price_is_compared_although_only_its_old_ad_had_a_slogan(shop):
     assert "earlier said “Expert Advice - From $80 - Tents”" in row
 
 
+@pytest.mark.ci_cases("$289-$150-True", "$289-$239-False")
 @pytest.mark.parametrize(
     ("first", "read", "is_told"),
     [("$289", "$239", False), ("$289", "$150", True), ("$175", "$239", True)],

@@ -54,6 +54,7 @@ def stale(request, planner):
     return planner
 
 
+@pytest.mark.ci_cases("of other moves-force_generic_plan")
 def test_the_last_moves_of_thousands_of_topics_cost_a_few_blocks_each(stale):
     add_moves(stale, CopyChangeKind.PRICE_CUT, SHARED, EACH)
     before = stale.scalar(_BLOCKS)

@@ -17,6 +17,7 @@ PENDING = "UPDATE ad_versions SET pending = 'past'"
 UNREAD = "DELETE FROM ad_content WHERE creative_id = 'CR0002'"
 
 
+@pytest.mark.ci_cases("statements4-2-Progress.UNFINISHED")
 @pytest.mark.parametrize(
     ("statements", "limit", "expected"),
     [
@@ -50,6 +51,7 @@ def test_how_far_a_batch_gets(shop, statements, limit, expected):
         assert write_copy_changes(connection, queued, limit) is expected
 
 
+@pytest.mark.ci_cases("checks5-40% Off Tents-shown5-expected5")
 @pytest.mark.parametrize(
     ("checks", "headline", "shown", "expected"),
     [
@@ -78,6 +80,7 @@ def test_which_events_are_news(shop, checks, *, headline, shown, expected):
     assert shop.events("wording%", "kind, is_news")[-1] == expected
 
 
+@pytest.mark.soak
 def test_an_inherited_ad_gets_no_position_after_the_news_of_its_check(shop):
     shop.check(-20, shop.ad(1, -500, -20))
     shop.says("Boots", 1)

@@ -70,6 +70,7 @@ def test_an_edit_is_news_on_the_day_of_its_check_and_leaves_earlier_events_their
     assert shop.news("wording%") == [("wording_changed", -3)]
 
 
+@pytest.mark.soak
 def test_a_lower_price_becomes_a_cut_and_a_resumed_ad_brings_the_old_price_back(shop):
     shop.check(-12, shop.ad(1, -90, -12))
     shop.says("Tents From $80", 1)
@@ -124,6 +125,7 @@ def test_an_offer_that_returns_after_its_end_is_new_again(shop):
     assert told(shop)[0] == "Now advertises: 40% Off Sitewide"
 
 
+@pytest.mark.ci_cases("-8-news1")
 @pytest.mark.parametrize(("last_day", "news"), [(-7, [f"Price cut: {CUT}"]), (-8, [])])
 def test_an_edit_of_an_ad_that_has_stopped_is_no_news(shop, last_day, news):
     shop.check(-1, shop.ad(1, -90, last_day))

@@ -5,6 +5,8 @@ import pytest
 from ppcfetch.news.queries.event_filter import EventFilter
 from tests.contract.events.test_edits import edit, sentences
 
+pytestmark = pytest.mark.proof
+
 
 def rows(shop):
     return sentences(shop, EventFilter(first_day=shop.at(-30).date()))
@@ -17,7 +19,6 @@ def launch(shop, headline, description=None):
     shop.run("UPDATE ad_content SET description = :words", words=description)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("description", "opening"),
     [
@@ -35,7 +36,6 @@ def test_a_hook_is_quoted_with_the_opening_of_its_description(shop, description,
     assert rows(shop) == [f"Shoes has a new message: “Are Your Feet Wet?{opening}”"]
 
 
-@pytest.mark.proof
 def test_a_message_keeps_the_whole_headline_of_its_time(shop):
     launch(shop, "Boots | Are Your Feet Wet?")
     row = "Shoes has a new message: “Are Your Feet Wet?” (the ad also says “Boots”)"

@@ -55,6 +55,7 @@ def two_returns(shop):
         shop.sweep()
 
 
+@pytest.mark.ci_cases("pause_and_relaunch-kinds0")
 @pytest.mark.parametrize(
     ("play", "kinds"),
     [

@@ -55,6 +55,7 @@ def test_each_period_has_its_own_run_words_and_number_of_ads(shop):
     assert offers(shop) == [("Stoves From $80", "running", 3, True)]
 
 
+@pytest.mark.soak
 def test_an_offer_ends_on_the_day_on_which_the_news_says_so(shop):
     found = []
     for day in (-7, -1, 0):
@@ -78,6 +79,7 @@ def test_beside_an_unread_ad_a_stopped_offer_is_neither_current_nor_ended(shop):
     assert offers(shop) == [(TENTS, "running", 1, False)]
 
 
+@pytest.mark.soak
 def test_an_ad_that_drops_an_offer_and_takes_it_up_again_counts_once(shop):
     shop.check(-25, shop.ad(1, -500, -25))
     shop.says(TENTS, 1)
@@ -101,6 +103,7 @@ def test_a_check_without_news_writes_no_row(shop):
     assert rows(shop.engine, "SELECT CAST(xmin AS text) FROM offer_runs") == [before]
 
 
+@pytest.mark.soak
 def test_filling_in_small_steps_and_new_rules_give_the_same_offers(shop):
     days = [(-90, -11), (-80, -11), (-10, 0), (-9, 0), (-40, 0)]
     shop.check(0, *(shop.ad(number, *own) for number, own in enumerate(days)))
@@ -151,6 +154,7 @@ def test_steady_runs_are_counted_and_ranked_as_if_they_were_worked_out(shop):
     assert list(selected()) == quick
 
 
+@pytest.mark.ci_cases("Save 30% on Warm Boots--9--20")
 @pytest.mark.parametrize(
     ("older", "until", "since"),
     [("30% Off Tents", -9, -10), ("30% Off Tents", -11, -10), ("Save 30% on Warm Boots", -9, -20)],

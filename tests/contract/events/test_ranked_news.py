@@ -46,6 +46,7 @@ def test_rows_are_folded_and_ranked_and_get_details_only_when_they_are_shown(con
     assert Kind.TRACKING_BEGAN not in {one.kind for one in (*news.rows, *news.selected_events)}
 
 
+@pytest.mark.proof
 def test_a_reader_adapts_events_before_they_are_folded(connection):
     first = cuts(read_ranked_news(connection, EVERYTHING, VIEWER))[0].id
 
@@ -57,6 +58,7 @@ def test_a_reader_adapts_events_before_they_are_folded(connection):
     assert [one.count for one in cuts(news)] == [2, 1]
 
 
+@pytest.mark.proof
 def test_skipped_events_are_left_out_but_not_those_beside_them(connection):
     every = read_ranked_news(connection, EVERYTHING, VIEWER)
     until = max(one.known_at for one in (*every.selected_events, *every.tracking_starts))
@@ -67,6 +69,7 @@ def test_skipped_events_are_left_out_but_not_those_beside_them(connection):
     assert (news.rows, news.tracking_starts, news.selected_events) == (cuts(every)[1:], [], [])
 
 
+@pytest.mark.proof
 def test_moves_beyond_the_biggest_are_counted(shop, connection):
     wanted = BiggestEvents({DomainName(SHOES): 1}, shop.at(-29).date(), shop.at(0).date())
 

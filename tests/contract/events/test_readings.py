@@ -22,6 +22,7 @@ def major_moves(shop):
     return [(one.copy_change.kind, one.phrase, one.old_phrase) for one in moves]
 
 
+@pytest.mark.ci_cases("confirmed at once")
 @pytest.mark.parametrize(
     "days",
     [
@@ -51,6 +52,7 @@ def test_a_change_quotes_the_reading_that_a_second_picture_confirms(shop, days):
     assert rows(shop.engine, f"{news} WHERE move ->> 'kind' = 'price_rise'") == wanted
 
 
+@pytest.mark.soak
 def test_an_ad_that_resumes_with_an_unreadable_price_does_not_stop_judging(shop):
     shop.check(-12, shop.ad(1, -90, -12), shop.ad(2, -90, -12))
     shop.says("Tents From 80", 1, in_picture="a")
@@ -67,6 +69,7 @@ def test_an_ad_that_resumes_with_an_unreadable_price_does_not_stop_judging(shop)
     )
 
 
+@pytest.mark.soak
 def test_an_old_price_returns_although_a_reseller_still_shows_the_lower_one(shop):
     shop.check(-12, shop.ad(1, -90, -12))
     shop.says("Tents From $80", 1)
@@ -79,6 +82,7 @@ def test_an_old_price_returns_although_a_reseller_still_shows_the_lower_one(shop
     assert major_moves(shop)[-1][1:] == ("Tents From $80", "Tents From $60")
 
 
+@pytest.mark.ci_cases("0--20")
 @pytest.mark.parametrize("last_day", [-33, -24, -23, -22, -20])
 @pytest.mark.parametrize("later", [None, -19, -8, -7, -3, -2, 0])
 def test_a_check_notes_every_ad_that_has_stopped_or_resumed(shop, last_day, later):

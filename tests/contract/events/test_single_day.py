@@ -48,6 +48,7 @@ def counted(shop):
         )
 
 
+@pytest.mark.ci_cases("days0-False-Are Your Feet Wet?")
 @pytest.mark.parametrize("words", [SALE, "Are Your Feet Wet?"])
 @pytest.mark.parametrize(
     ("days", "leads"),
@@ -68,6 +69,7 @@ def test_one_ad_on_one_day_leads_nothing(shop, words, days, leads):
         assert counted(shop) == ({"new": 1} if leads else None)
 
 
+@pytest.mark.soak
 def test_the_offer_leaves_the_table_without_an_update_and_keeps_its_moves(shop):
     show(shop, SALE, (-10, -10), today=-10)
     found = []

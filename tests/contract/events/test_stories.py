@@ -8,6 +8,8 @@ from ppcfetch.formatting import day_in_words
 from ppcfetch.news.queries.event_filter import EventFilter
 from tests.contract.events.test_edits import edit, sentences, told
 
+pytestmark = pytest.mark.proof
+
 DATE = r"\d+(?: [A-Z]\w+(?: \d{4})?)?"
 
 
@@ -37,7 +39,9 @@ def test_a_cut_and_its_end_are_one_row(shop):
     assert re.search(rf", {shop.at(-10).day} (.* )?to {shop.at(-7).day} {shop.at(-7):%B}", row)
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases(
+    "31-Shoes raised a price from $121 to $157 (+30%): \\u201cJackets $157\\u201d"
+)
 @pytest.mark.parametrize(
     ("days", "row"),
     [
@@ -69,7 +73,7 @@ def test_a_check_that_was_held_up_does_not_date_the_next_edit(shop, delay):
     assert "noticed on" in sentences(shop)[0]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_no_length_is_claimed_for_a_cut_that_only_one_check_saw(shop):
     play(shop, (-40, "Jackets $157"), (-28, "Jackets $121"), (0, "Jackets $157"))
 
@@ -81,7 +85,7 @@ def test_no_length_is_claimed_for_a_cut_that_only_one_check_saw(shop):
     ]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_two_cuts_that_are_undone_one_by_one_are_not_one_temporary_cut(shop):
     prices = {-18: 157, -14: 121, -10: 100, -6: 121, -2: 157}
     play(shop, *((day, f"Jackets ${price}") for day, price in prices.items()), checks=2)
@@ -93,7 +97,7 @@ def test_two_cuts_that_are_undone_one_by_one_are_not_one_temporary_cut(shop):
     )
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_other_returns_are_ordinary_moves(shop):
     play(shop, (-12, "Tents $80"), (-9, "Tents $100"), (-6, "Tents $80"), (-3, "Tents $90"))
 
@@ -106,7 +110,6 @@ def test_other_returns_are_ordinary_moves(shop):
     assert sorted(one.partition(":")[0] for one in told(shop)) == ["Price cut", *["Price rise"] * 2]
 
 
-@pytest.mark.proof
 def test_a_long_story_counts_its_middle_and_ends_with_the_present(shop):
     prices = (200, 170, 150, 130, 110, 90)
     play(shop, *((3 * place - 18, f"Tents ${price}") for place, price in enumerate(prices)))
@@ -119,7 +122,6 @@ def test_a_long_story_counts_its_middle_and_ends_with_the_present(shop):
     ]
 
 
-@pytest.mark.proof
 def test_a_cut_leads_the_story_of_a_new_offer(shop):
     play(shop, (-8, "Boots"), (-5, "Tents $80"), (-2, "Tents $60"))
 
@@ -128,7 +130,6 @@ def test_a_cut_leads_the_story_of_a_new_offer(shop):
     )
 
 
-@pytest.mark.proof
 def test_an_offer_that_came_and_went_is_one_row(shop):
     shop.check(-20, shop.ad(1, -900, -20))
     shop.says("Boots", 1)
@@ -142,7 +143,6 @@ def test_an_offer_that_came_and_went_is_one_row(shop):
     ]
 
 
-@pytest.mark.proof
 def test_a_launch_is_taken_back_when_an_older_ad_with_its_words_is_read_late(shop):
     ads = shop.ad(1, -900, 0), shop.ad(2, -200, -81), shop.ad(3, -82, 0), shop.ad(4, -82, 0)
     shop.check(0, *ads)
@@ -156,7 +156,6 @@ def test_a_launch_is_taken_back_when_an_older_ad_with_its_words_is_read_late(sho
     assert sentences(shop, year) == []
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("headline", "is_news"), [("Depew", False), ("Vi lagar din cykel", True)])
 def test_a_short_name_in_no_known_language_is_no_message(shop, headline, is_news):
     shop.check(-5, shop.ad(1, -900, -5))
@@ -167,7 +166,7 @@ def test_a_short_name_in_no_known_language_is_no_message(shop, headline, is_news
     assert (f"New message: {headline}" in told(shop)) == is_news
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("2-False")
 @pytest.mark.parametrize(("pictures", "is_told"), [(2, False), (3, True)])
 def test_two_of_an_ads_many_pictures_may_have_the_same_wrong_digit(shop, pictures, is_told):
     for day, percent in enumerate([15] * 4 + [16] * pictures, -10):
@@ -179,6 +178,9 @@ def test_two_of_an_ads_many_pictures_may_have_the_same_wrong_digit(shop, picture
     assert any("now says “16% Off" in one for one in sentences(shop)) == is_told
 
 
+@pytest.mark.quick_cases(
+    "20% Off Tents--45-Shoes was first seen advertising: \\u201c20% Off Tents\\u201d"
+)
 @pytest.mark.parametrize(
     ("headline", "replaced_on", "sentence"),
     [

@@ -26,6 +26,7 @@ def tracked(shop, headline, **read):
     shop.events()
 
 
+@pytest.mark.ci_cases("Tents from $79-AR02-wanted1")
 @pytest.mark.parametrize(
     ("headline", "by", "wanted"),
     [
@@ -61,6 +62,7 @@ def test_a_change_names_the_latest_price_also_when_an_earlier_one_returns(shop):
     ]
 
 
+@pytest.mark.ci_cases("None-c-0")
 @pytest.mark.parametrize(
     ("old", "later", "remains"), [(None, "c", 0), (None, "b", 1), ("a", "c", 1)]
 )
@@ -81,6 +83,7 @@ def test_a_number_is_doubted_while_only_one_picture_shows_it(shop, old, later, r
     ]
 
 
+@pytest.mark.soak
 def test_a_wording_ends_once_when_none_of_its_ads_was_shown_for_seven_days(shop):
     ads = [shop.ad(1, -90, -12), shop.ad(2, -90, -12), shop.ad(3, -80, -12)]
     shop.check(-12, *ads)
@@ -167,6 +170,7 @@ def test_an_ad_that_is_listed_late_does_not_silence_the_news_of_an_earlier_check
     assert shop.news("wording%", "day, ads") == [(-18, 2)]
 
 
+@pytest.mark.ci_cases("2-sizes0")
 @pytest.mark.parametrize(("count", "sizes"), [(2, [1, 1]), (3, [3]), (6, [6])])
 def test_the_minor_wordings_of_a_first_check_share_one_row(shop, count, sizes):
     names = ["Boots", "Sandals", "Slippers", "Wellies", "Clogs", "Loafers"][:count]

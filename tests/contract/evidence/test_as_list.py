@@ -6,8 +6,9 @@ from tests.contract.ad_content.content_rig import text_ad
 from tests.contract.evidence.test_download import ADVERTISER
 from tests.unit.list_import.test_list_forms import Read
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 @pytest.mark.parametrize("name", ["Summit", "Summit.com"])
 def test_unread_ads_give_neither_the_archive_nor_the_advertisers_name(
     site, content, download, name

@@ -21,6 +21,8 @@ from tests.support.site import send
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 ADVERTISER = text_ad(1).advertiser_id
 PAGE = f"/advertisers/{ADVERTISER}"
 WAITING = "SELECT FROM pg_locks WHERE relation = to_regclass('pictures') AND NOT granted"
@@ -30,7 +32,6 @@ def answer(content, preview, shown):
     content.archive.answers[preview.url.partition("&sig=")[0]] = shown
 
 
-@pytest.mark.proof
 def test_each_ad_comes_once_and_says_how_it_is_known(content, postgres, download):
     answer(content, script(4), AdContent(Words("Sale", display_url="www.other.example/sale")))
     content.walked(text_ad(1), text_ad(2, image(2)), text_ad(3))
@@ -84,7 +85,6 @@ def test_an_advertisers_text_stays_text(site, content, download):
     assert re.fullmatch(r"attachment; filename=[\w.-]+", alone.headers["Content-Disposition"])
 
 
-@pytest.mark.proof
 def test_a_slow_download_holds_no_connection_and_shows_one_moment(site, content, postgres):
     content.walked(*map(text_ad, range(1, 206)))
     site.say(text_ad(205), b"a picture", domain="shop.example")
@@ -110,7 +110,6 @@ def test_a_slow_download_holds_no_connection_and_shows_one_moment(site, content,
     assert b"a picture" in files.values()
 
 
-@pytest.mark.proof
 def test_unknown_and_huge_advertisers_are_refused_and_take_no_place(site, content, download):
     content.walked(text_ad(1))
     ada = site.signed_in()
@@ -157,6 +156,7 @@ def test_the_command_writes_what_unzip_and_sha256sum_accept(postgres, commands, 
     assert len(list(unpack(file, tmp_path / "out").glob("pictures/*"))) == 2
 
 
+@pytest.mark.quick
 def test_the_command_prints_the_zip_for_a_dash(postgres, commands):
     Content(postgres).walked(text_ad(1))
 
@@ -184,7 +184,7 @@ def test_a_command_that_fails_says_why_and_leaves_what_was_there(postgres, comma
     assert [path.read_text() for path in tmp_path.iterdir()] == ["old"]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_command_that_is_killed_halfway_leaves_no_file(site, content, postgres, tmp_path):
     content.walked(text_ad(1))
     command = [sys.executable, "-m", "ppcfetch", "evidence", ADVERTISER, tmp_path / "half.zip"]

@@ -35,6 +35,7 @@ def shows(content, version, shown):
     content.read_all()
 
 
+@pytest.mark.soak
 def test_later_attempts_and_pruned_checks_change_no_content_and_no_time(
     content, postgres, download
 ):
@@ -114,6 +115,7 @@ def test_exact_words_stay_when_the_archive_turns_them_into_a_picture(content, po
     assert [row["sitelinks"] for row in rows_in(download(), "earlier.csv")] == ["Brand"]
 
 
+@pytest.mark.soak
 def test_a_copy_under_a_second_target_is_no_new_capture(content, postgres, download):
     content.walked(text_ad(1, image(1)), text_ad(2), domain=ADVERTISER)
     content.read_all()
@@ -129,7 +131,6 @@ def test_a_copy_under_a_second_target_is_no_new_capture(content, postgres, downl
     assert "earlier.csv" not in files
 
 
-@pytest.mark.quick
 def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, commands):
     content.walked(text_ad(1))
     site.say(text_ad(1), bytes(2**20 + 1), domain=DOMAIN)
@@ -147,6 +148,7 @@ def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, comm
     assert f"{ADVERTISER}, marked as somebody else for {DOMAIN}" in problem(1).message
 
 
+@pytest.mark.soak
 def test_a_worker_that_found_little_evidence_keeps_the_alarm_of_another(
     site, content, postgres, commands
 ):
@@ -169,7 +171,6 @@ def test_a_worker_that_found_little_evidence_keeps_the_alarm_of_another(
     assert [alarm.name for alarm in first.stored()] == ["evidence_large"]
 
 
-@pytest.mark.quick
 def test_an_operator_removes_verdicts_that_no_page_shows(site, content, postgres, commands):
     shows(content, 1, AdContent(Words("Brand sale"), picture(11)))
     mark(site)
@@ -187,6 +188,7 @@ def test_an_operator_removes_verdicts_that_no_page_shows(site, content, postgres
     assert isinstance(commands.run("unmark", ADVERTISER).exception, NotFound)
 
 
+@pytest.mark.ci_cases("False")
 @pytest.mark.parametrize("has_verdict", [False, True])
 def test_unmarking_also_frees_the_pictures_that_a_look_alike_domain_keeps(
     site, content, postgres, commands, *, has_verdict

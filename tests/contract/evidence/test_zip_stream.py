@@ -11,8 +11,9 @@ import pytest
 from ppcfetch.evidence.zip_stream import ZipStream
 from tests.support.programs import require
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 def test_more_members_than_sixteen_bits_can_count(tmp_path):
     require("Debian's unzip", found=which("unzip"))
     path, made_at = tmp_path / "many.zip", datetime(2026, 12, 31, 23, 59, 58, tzinfo=UTC)

@@ -61,6 +61,7 @@ def test_verification_stays_strict_without_ssl_cert_file(authority, monkeypatch,
         status_from("good.pem", certificates=authority)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("certificate", "reason"),
     [
@@ -91,6 +92,7 @@ def send_mail_to(box):
     send(replace(server, user=USER, password=PASSWORD), Mail("ann@agency.example", "News", "Text"))
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("certificate", "trusted"),
     [("good.pem", "authority.pem"), ("from-intermediate.pem", "intermediate.pem")],
@@ -132,6 +134,7 @@ def test_mail_still_trusts_the_public_authorities_beside_ssl_cert_file(monkeypat
     assert box.encrypted == [True]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("trusted", "reason"),
     [("intermediate.pem", "is not valid"), ("missing.pem", "SSL_CERT_FILE: .*No such file")],

@@ -42,6 +42,7 @@ def server_at(port: int, *, scheme: str = "smtp", login: str = "") -> MailServer
     return replace(parsed, certificates=str(CERTIFICATE))
 
 
+@pytest.mark.proof
 @pytest.mark.filterwarnings("ignore:Requiring AUTH while not requiring TLS")
 @pytest.mark.parametrize("way", [{}, {"starttls": True}, {"tls": True}])
 def test_mail_arrives_as_written_and_encrypted_if_possible(way: dict[str, Any]) -> None:
@@ -62,6 +63,10 @@ def test_mail_arrives_as_written_and_encrypted_if_possible(way: dict[str, Any]) 
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases(
+    "550 Sending account not found-MessageNotSent",
+    "554 Message rejected: Sending paused for this account.-MessageNotSent",
+)
 @pytest.mark.parametrize(
     ("refusal", "error"),
     [
@@ -173,6 +178,7 @@ def test_a_server_that_greets_late_is_not_taken_for_one_with_tls():
                 sending.result()
 
 
+@pytest.mark.proof
 def test_a_wrong_password_and_a_strange_certificate_can_be_repaired() -> None:
     with mailbox(starttls=True, auth=True) as box:
         right = server_at(box.port, login="me:canary@")
@@ -196,6 +202,7 @@ def test_a_local_server_without_a_password_may_sign_its_own_certificate(scheme, 
     assert box.encrypted == [True]
 
 
+@pytest.mark.proof
 def test_the_certificate_of_any_other_host_is_checked_also_without_a_password():
     # The short form leads to the test's server, but is not among the names of this machine.
     with mailbox(starttls=True) as box, pytest.raises(MessageNotSent, match="certificate"):
@@ -256,6 +263,7 @@ def test_other_letters_before_the_at_need_smtputf8():
     assert f"To: {mail.to}\r\n".encode() in box.raw[0]
 
 
+@pytest.mark.quick_cases("{};{}")
 @pytest.mark.parametrize("typed", ["{}, {}", "{};{}", "{} {}", "Ann <{}>, Bo <{}>", '["{}","{}"]'])
 def test_an_alarm_reaches_every_address_of_a_list(typed):
     both = ["ann@agency.example", "bo@agency.example"]

@@ -41,6 +41,7 @@ def answer(action: str, lists: Lists, one: int, user: int) -> type[PpcFetchError
     return None
 
 
+@pytest.mark.proof
 def test_only_the_owner_changes_a_list_and_others_see_it_only_if_it_is_shared(
     postgres: RealRig,
 ) -> None:
@@ -75,6 +76,7 @@ def test_a_list_counts_its_domains_and_keeps_each_once(postgres: RealRig) -> Non
     assert stored == [(CAFE.name,), (SHOP.name,)]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("name", "domains", "reason"),
     [
@@ -135,6 +137,7 @@ def test_who_watches_a_list_watches_its_domains_as_long_as_they_see_it(postgres:
     assert list(postgres.watches.due(DAY, 10)) == []
 
 
+@pytest.mark.proof
 def test_a_list_is_refreshed_at_its_own_pace(postgres: RealRig) -> None:
     """Also where watched domains are not scheduled at all."""
     ann, lists = postgres.person(7), postgres.lists

@@ -17,6 +17,8 @@ from tests.contract.notifications.messages_rig import SITE, new_ad, says
 from tests.support.chats import CHATS
 from tests.support.stored_events import store_event
 
+pytestmark = pytest.mark.proof
+
 PLACES = NoticeUrls(SITE, f"{SITE}/stop")
 ARABIC = "شركة النور"
 
@@ -105,13 +107,12 @@ def test_the_mail_is_grouped_by_list_with_the_worst_first(agency):
     assert page.find("a", string=ARABIC)["dir"] == "auto"
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_new_stranger_takes_the_subject_from_a_known_one(agency):
     assert agency.subject.startswith("[Halfmoon Boots] A new advertiser, Voucher Fox, has run 1 ad")
     assert agency.subject.endswith(", plus 3 more updates")
 
 
-@pytest.mark.proof
 def test_every_channel_names_lists_both_prices_and_each_advertiser_once(agency):
     for channel, text in channels(agency).items():
         assert text.startswith("[Halfmoon Boots] Somebody else, Summit Resale, has 1 new"), channel
@@ -120,6 +121,7 @@ def test_every_channel_names_lists_both_prices_and_each_advertiser_once(agency):
         assert [text.count(name) for name in ("Summit", "Voucher", "Tiny Teapot")] == [1, 1, 1]
 
 
+@pytest.mark.quick
 def test_a_first_notification_names_old_advertisers_after_the_news(reader):
     own, reseller = new_ad(1, "Owner", 200), new_ad(2, "Summit Resale", 200)
     reader.checked("shop.example", 9, own, reseller, watched=False)
@@ -143,7 +145,7 @@ def test_a_main_payer_with_the_domains_name_is_worth_no_first_mail(reader, name,
     assert bool(next_notice(reader)) == is_sent
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_what_does_not_fit_is_counted_and_linked_and_warnings_stay(reader):
     domains = [f"shop-{number:02}.example" for number in range(60)]
     watch_list(reader, "First", *domains[:30])

@@ -7,6 +7,8 @@ from ppcfetch.operations.alarms.people import failing_mail
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE
 from tests.contract.notifications.messages_rig import new_ad
 
+pytestmark = pytest.mark.proof
+
 PAUSED = "554 Message rejected: Sending paused for this account."
 ODD = "550 Administrative prohibition"
 
@@ -36,7 +38,7 @@ def try_for_last_time(reader):
     reader.works()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize("refusal", [PAUSED, ODD])
 def test_a_refusal_of_all_mail_is_an_alarm_and_everybody_gets_theirs_later(reader, box, refusal):
     box.refusal = refusal
@@ -47,14 +49,13 @@ def test_a_refusal_of_all_mail_is_an_alarm_and_everybody_gets_theirs_later(reade
     assert (alarm_after_retry(reader), len(set(box.recipients))) == (None, 2)
 
 
-@pytest.mark.proof
 def test_a_quota_that_lasts_for_some_of_the_mail_is_an_alarm(reader, box):
     box.refusal, box.refused_address = "552 Quota exceeded", reader.subscription.address
 
     assert "Quota exceeded" in str(alarm_after_retry(reader))
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_one_oddly_refused_address_is_no_alarm_and_is_paused_in_the_end(reader, box):
     box.refusal, box.refused_address = ODD, reader.subscription.address
     assert (alarm_after_retry(reader), len(box.mails)) == (None, 1)
@@ -64,7 +65,7 @@ def test_one_oddly_refused_address_is_no_alarm_and_is_paused_in_the_end(reader, 
     assert (reader.subscription.next_at, ODD in reader.subscription.problem) == (None, True)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_after_a_day_without_any_mail_an_odd_refusal_is_an_alarm_and_pauses_nobody(reader, box):
     box.refusal, box.refused_address = ODD, reader.subscription.address
     reader.works()

@@ -70,6 +70,7 @@ def test_the_weekly_message_has_the_right_three_names(reader: Reader, box: Mailb
     assert mail["List-Unsubscribe-Post"] == "List-Unsubscribe=One-Click"
 
 
+@pytest.mark.soak
 def test_nothing_is_told_twice_and_nothing_is_lost(reader: Reader, box: Mailbox) -> None:
     """Also when nothing was new, the server was down for a day, or a message was given up."""
     first, *later = [new_ad(number, f"Company {number}") for number in range(5)]
@@ -236,6 +237,7 @@ def test_a_retry_gives_one_client_s_channel_no_news_that_was_written_for_another
     assert SHOP.encode() in delivered
 
 
+@pytest.mark.soak
 def test_a_webhook_gets_its_message_after_an_outage_of_a_day(reader: Reader) -> None:
     answers: list[tuple[bytes, bytes]] = []
     outage = DAY
@@ -372,7 +374,6 @@ def test_a_test_message_changes_nothing_and_says_at_once_what_is_wrong(
     assert reader.subscription.notified_until - before.notified_until < DAY / 100
 
 
-@pytest.mark.quick
 def test_a_test_message_says_so_first_in_an_e_mail_a_chat_and_a_payload(reader, box):
     received = []
 

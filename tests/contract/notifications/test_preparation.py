@@ -23,6 +23,7 @@ NEW_ADS = {"new ad": new_ad(2, "Shop Ltd"), "stranger": new_ad(3, "Summit Resale
 STOPPED, QUIET = "Something has stopped working", "Your week: 1 company"
 
 
+@pytest.mark.ci_cases("happened14-mail at once-None")
 @pytest.mark.parametrize(
     ("happened", "receiver", "subject"),
     [

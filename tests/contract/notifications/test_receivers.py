@@ -50,6 +50,7 @@ def states(reader):
     ]
 
 
+@pytest.mark.proof
 def test_a_dead_message_needs_a_decision_until_a_later_one_has_said_the_same(reader):
     run = reader.postgres.run
     queue(reader, "https://hooks.example/news")
@@ -63,6 +64,7 @@ def test_a_dead_message_needs_a_decision_until_a_later_one_has_said_the_same(rea
     assert (len(before), len(run("SELECT id FROM undecided_jobs"))) == (1, 0)
 
 
+@pytest.mark.proof
 def test_every_chat_shows_messages_and_alarms(reader):
     with receiver() as (address, received):
         queue(reader, *(address + path for path in CHATS))
@@ -98,7 +100,7 @@ def test_a_refusal_pauses_with_its_reason_and_no_job_dies(reader, *, path, statu
     assert (reader.comes_due(), states(reader)) == (0, ["done"])
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("refusal", "state"), [(None, "done"), ("452 4.2.2 full", "done"), ("451 broken", "dead")]
 )
@@ -115,6 +117,7 @@ def test_after_the_last_attempt_only_our_own_server_concerns_operators(reader, b
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("7200-2")
 @pytest.mark.parametrize(("asked", "hours"), [("7200", 2), ("Fri, 01 Jan 2900 00:00:00 GMT", 24)])
 def test_a_message_waits_as_long_as_the_receiver_asks(reader, asked, hours):
     with receiver(f"429 Slow\r\nRetry-After: {asked}") as (address, _):

@@ -13,6 +13,8 @@ from tests.contract.notifications.messages_rig import DAY, new_ad
 from tests.contract.notifications.test_messages import SHOP, body
 from tests.support.stoppages import CAUSES, stop_checks
 
+pytestmark = pytest.mark.proof
+
 OLD = new_ad(1, "Shop Ltd", 200)
 
 
@@ -24,6 +26,7 @@ def one_round(reader):
     return reader.comes_due(), reader.works()
 
 
+@pytest.mark.quick_cases("key")
 @pytest.mark.parametrize("cause", CAUSES)
 def test_a_week_without_checks_is_not_silent(reader, box, cause):
     reader.checked(SHOP, 20, OLD)
@@ -53,7 +56,6 @@ def test_news_comes_with_the_stoppage(reader, box):
     assert "Checks have stopped." in said(mail)
 
 
-@pytest.mark.proof
 def test_who_is_notified_after_each_check_is_reminded_once_a_day(reader, box):
     reader.checked(SHOP, 20, OLD)
     reader.subscribed(SubscriptionOptions(frequency=Frequency.AT_ONCE))
@@ -66,7 +68,6 @@ def test_who_is_notified_after_each_check_is_reminded_once_a_day(reader, box):
     assert (queued, len(box.mails)) == ([1, 0, 1], 2)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("refusal", "is_ours"), [("451 down", True), ("450 mailbox busy", False)])
 def test_a_dead_mail_server_is_an_alarm_and_the_late_notification_says_so(
     reader, box, commands, *, refusal, is_ours
@@ -92,7 +93,6 @@ def test_a_dead_mail_server_is_an_alarm_and_the_late_notification_says_so(
     assert alarm() is None
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("cause", ["mail", "key"])
 def test_a_channel_for_one_list_is_given_no_address_of_an_operator(reader, cause):
     engine, run = reader.postgres.engine, reader.postgres.run

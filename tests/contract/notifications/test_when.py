@@ -15,6 +15,8 @@ from tests.contract.database_rig import stop_at_ceiling
 from tests.contract.notifications.messages_rig import DAY, new_ad
 from tests.contract.notifications.test_messages import SHOP, body
 
+pytestmark = pytest.mark.proof
+
 OWN = new_ad(1, "Shop Ltd", 100)
 STORED_BY_0_4 = {
     "subject": "Another advertiser is paying for ads to shop.example",
@@ -83,7 +85,7 @@ def test_a_check_that_does_not_end_is_waited_for_an_hour(reader):
         assert queue_due(reader.postgres.engine) == queued
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("at once-longest0")
 @pytest.mark.parametrize(
     ("frequency", "longest"),
     [(Frequency.AT_ONCE, DAY / 24), (Frequency.DAILY, DAY), (Frequency.WEEKLY, 7 * DAY)],
@@ -108,7 +110,6 @@ def test_after_the_clock_was_set_back_a_stranger_is_told_once(reader, box, frequ
     assert ["Stranger" in body(mail) for mail in box.mails] == [True]
 
 
-@pytest.mark.proof
 def test_what_an_earlier_release_has_queued_is_sent_and_the_rest_follows(reader, box):
     reader.checked(SHOP, 9, OWN)
     reader.subscribed()
@@ -133,7 +134,6 @@ def test_what_an_earlier_release_has_queued_is_sent_and_the_rest_follows(reader,
     assert ("Late" in body(new), "Early" in body(new)) == (True, False)
 
 
-@pytest.mark.proof
 def test_a_domain_that_is_watched_after_quiet_months_does_not_bring_their_news(reader, box):
     reader.checked("busy.example", 80, new_ad(1, "Busy", 400, shown=80), watched=False)
     reader.subscribed(SubscriptionOptions(frequency=Frequency.AT_ONCE), days_ago=70)
@@ -149,7 +149,6 @@ def test_a_domain_that_is_watched_after_quiet_months_does_not_bring_their_news(r
     assert "A new advertiser, Autumn Resale" not in body(mail)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("even_if_nothing", [False, True])
 def test_a_check_without_news_is_reported_at_once_only_on_request(reader, box, even_if_nothing):
     reader.checked(SHOP, 2, OWN)
@@ -166,6 +165,7 @@ def test_a_check_without_news_is_reported_at_once_only_on_request(reader, box, e
     assert len(box.mails) == even_if_nothing
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize("is_paused", [False, True])
 def test_a_subscription_that_changes_while_it_is_judged_is_left_alone(reader, is_paused):
     subscription = reader.subscribed()
@@ -184,7 +184,6 @@ def test_a_subscription_that_changes_while_it_is_judged_is_left_alone(reader, is
     assert (reader.subscription.next_at is None) is is_paused
 
 
-@pytest.mark.proof
 def test_what_does_not_fit_into_a_round_is_queued_in_the_next(reader):
     reader.postgres.run(
         "INSERT INTO subscriptions (user_id, channel, address, rhythm, stop_token, next_at)"
@@ -195,7 +194,6 @@ def test_what_does_not_fit_into_a_round_is_queued_in_the_next(reader):
     assert [queue_due(reader.postgres.engine) for _ in range(3)] == [MAX_PER_ROUND, 1, 0]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("country", "note"), [(None, "All countries."), ("DE", "in Germany at")])
 def test_a_weekly_mail_says_once_which_countries_it_covers(reader, box, country, note):
     if country:

@@ -74,6 +74,7 @@ def test_every_alarm_is_explained_to_operators(commands: Commands) -> None:
     )
 
 
+@pytest.mark.proof
 def test_a_queue_that_works_sets_off_nothing(commands: Commands) -> None:
     commands.start_worker()
     deliver(commands, commands.database.queued(), idle=LEASE)
@@ -90,6 +91,7 @@ def test_a_delivery_that_nobody_renews_or_recovers(commands: Commands) -> None:
     assert "for 90 seconds: 1;" in found["pending_interactive"]
 
 
+@pytest.mark.proof
 def test_a_job_that_workers_take_from_each_other(commands: Commands) -> None:
     commands.start_worker()
     deliver(commands, 7, idle=MOMENT)
@@ -106,6 +108,7 @@ def test_a_job_that_workers_take_from_each_other(commands: Commands) -> None:
     assert "job 7 of the pool interactive was delivered 6 times" in more["pending_interactive"]
 
 
+@pytest.mark.proof
 def test_a_running_job_may_have_any_number_of_deliveries_and_no_message(
     commands: Commands,
 ) -> None:
@@ -154,6 +157,7 @@ def test_a_missing_message_is_an_alarm_only_if_somebody_sweeps(commands: Command
     assert "the job has no message" in swept.message
 
 
+@pytest.mark.proof
 def test_a_pool_that_has_work_and_no_worker(commands: Commands) -> None:
     rig = commands.database
     rig.lease(rig.queued())
@@ -169,6 +173,7 @@ def test_a_pool_that_has_work_and_no_worker(commands: Commands) -> None:
     assert "by ann; to resume it: ppcfetch resume interactive" in paused["stuck_interactive"]
 
 
+@pytest.mark.proof
 def test_a_pool_whose_jobs_wait_while_nothing_is_saved(commands: Commands) -> None:
     rig = commands.database
     commands.start_worker()
@@ -183,6 +188,7 @@ def test_a_pool_whose_jobs_wait_while_nothing_is_saved(commands: Commands) -> No
     assert "saved nothing for 90 seconds" in before["stuck_interactive"]
 
 
+@pytest.mark.proof
 def test_jobs_that_waited_through_a_drill_get_time_to_start(commands: Commands) -> None:
     rig = commands.database
     commands.start_worker()
@@ -202,6 +208,7 @@ def test_jobs_that_waited_through_a_drill_get_time_to_start(commands: Commands) 
     assert (at_once, list(problems(commands))) == ({}, ["stuck_interactive"])
 
 
+@pytest.mark.proof
 def test_a_restart_between_two_jobs_is_no_standstill(commands: Commands) -> None:
     """However long the others have been waiting."""
     rig = commands.database
@@ -226,6 +233,7 @@ def test_a_maintenance_task_that_fails(commands: Commands) -> None:
     assert found["sweep_fails"].endswith("disk full")
 
 
+@pytest.mark.proof
 def test_more_than_a_few_jobs_that_died_within_an_hour(commands: Commands) -> None:
     rig = commands.database
 
@@ -242,6 +250,7 @@ def test_more_than_a_few_jobs_that_died_within_an_hour(commands: Commands) -> No
     assert "6, most of them with: wrong shape" in more["jobs_die"]
 
 
+@pytest.mark.proof
 def test_a_redis_that_refuses_writes(commands: Commands) -> None:
     client = commands.redis.general
     client.config_set("maxmemory", 1)
@@ -255,6 +264,7 @@ def test_a_redis_that_refuses_writes(commands: Commands) -> None:
     assert problems(commands) == {}
 
 
+@pytest.mark.proof
 def test_a_redis_that_is_nearly_full(commands: Commands) -> None:
     commands.report_memory(0.89)
     below = problems(commands)
@@ -369,6 +379,7 @@ def watched(postgres: RealRig) -> Watched:
     return Watched(postgres)
 
 
+@pytest.mark.proof
 def test_a_problem_that_lasts_is_reported_once_at_its_beginning_and_end(watched: Watched) -> None:
     events = [watched.watch(PROBLEM)]
     before = watched.current()
@@ -385,6 +396,7 @@ def test_a_problem_that_lasts_is_reported_once_at_its_beginning_and_end(watched:
     ]
 
 
+@pytest.mark.proof
 def test_a_problem_that_passes_soon_is_no_alarm(watched: Watched) -> None:
     for problem in (PROBLEM, None, PROBLEM, None):
         assert watched.watch(problem) == []

@@ -26,6 +26,8 @@ from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, Browser, open_test_
 from tests.support.source import ROOT
 from web import create_app
 
+pytestmark = pytest.mark.proof
+
 COMMAND = "ppcfetch db dismiss-restore"
 CLOSED = "closed for maintenance"
 SHOP = "shop.example"
@@ -214,6 +216,7 @@ def test_no_job_runs_and_only_one_alarm_says_so(commands):
     assert rig.run("SELECT job_id FROM recoveries") == []
 
 
+@pytest.mark.quick_cases("dead retry --all")
 @pytest.mark.parametrize(
     "command", ["resume bulk", "import -", "dead retry --all", "user add eve@mail.example --link"]
 )
@@ -236,6 +239,7 @@ def test_prometheus_and_doctor_take_the_waiting_jobs_for_no_standstill(site, com
     assert "when you open the site" in commands.findings()["pool bulk"]["advice"]
 
 
+@pytest.mark.quick
 def test_mail_about_accounts_waits_however_long_the_site_is_closed(commands):
     rig, sent = commands.database, []
     queue = AccountMail(rig.engine)

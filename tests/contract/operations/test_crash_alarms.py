@@ -26,6 +26,8 @@ from tests.contract.operations.test_alarms import STREAM, problems
 from tests.contract.operations.test_restore import backup_of
 from tests.contract.queue.postgres.test_crash_loops import crash
 
+pytestmark = pytest.mark.proof
+
 PIDS = count(100)
 MINUTE = timedelta(minutes=1)
 
@@ -47,7 +49,6 @@ def queue(rig, number):
     return [rig.queued(f"shop-{index}.example") for index in range(number)]
 
 
-@pytest.mark.proof
 def test_a_job_is_named_only_once_it_has_lost_more_workers_than_any_other(commands):
     rig = commands.database
     harmless, faulty = queue(rig, 2)
@@ -71,7 +72,6 @@ def test_a_job_is_named_only_once_it_has_lost_more_workers_than_any_other(comman
     assert crash_loop(commands) is None
 
 
-@pytest.mark.proof
 def test_a_job_that_outlives_three_workers_begins_the_alarm(commands):
     """No worker has started again here, so only the recoveries show the loop."""
     rig = commands.database
@@ -111,7 +111,7 @@ def test_the_workers_in_a_backup_do_not_count_as_running(commands, empty_databas
         assert read_running_releases(connection).processes == []
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("life1-calm1")
 @pytest.mark.parametrize(("life", "calm"), [(MOMENT, 20 * LEASE), (40 * MINUTE, 60 * MINUTE)])
 def test_a_worker_that_keeps_dying_under_small_checks_is_told_until_it_stops(commands, life, calm):
     rig = commands.database
@@ -143,7 +143,6 @@ def test_the_alarm_lasts_while_kubernetes_waits_five_minutes_before_each_start(c
     assert told == [False, False, True, True]
 
 
-@pytest.mark.proof
 def test_doctor_suggests_more_workers_only_if_the_present_ones_run_jobs(commands):
     rig, worker = commands.database, commands.start_worker()
     first, _second = queue(rig, 2)
@@ -177,6 +176,7 @@ def test_clean_stops_and_crashes_more_than_an_hour_apart_are_no_loop(commands):
     assert len(rig.run("SELECT 1 FROM worker_runs")) == 2  # The first death is over a day old.
 
 
+@pytest.mark.quick
 def test_a_worker_that_was_only_silent_has_not_died(commands):
     rig = commands.database
     start(rig)
@@ -220,7 +220,6 @@ def metrics(commands):
     return Metrics(engine, commands.redis.general, Keys(), LEASE, (DIRECT,), alarms, facts).text()
 
 
-@pytest.mark.proof
 def test_suspects_that_take_turns_are_not_stranded(commands, suspects):
     assert problems(commands) == {}
     assert b'messages_overdue{pool="interactive"} 0.0' in metrics(commands)
@@ -230,7 +229,6 @@ def test_suspects_that_take_turns_are_not_stranded(commands, suspects):
         assert "takes over" not in explained
 
 
-@pytest.mark.proof
 def test_a_suspect_that_is_passed_over_and_other_deliveries_are_stranded(commands, suspects):
     hold(commands, suspects.consumer, 8, 13 * LEASE)
     hold(commands, "interactive.9", 7, 2 * LEASE)
@@ -240,7 +238,6 @@ def test_a_suspect_that_is_passed_over_and_other_deliveries_are_stranded(command
     assert "a free worker takes over" in commands.run("explain", "7").stdout
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("is_alive", [True, False])
 def test_suspects_are_stranded_once_their_worker_gives_no_more_turns(commands, suspects, is_alive):
     if is_alive:

@@ -36,6 +36,7 @@ def test_workers_hold_their_jobs_and_resume_does_not_free_them(drill, commands):
     assert holds() == {False}
 
 
+@pytest.mark.proof
 def test_mail_about_accounts_waits(drill, commands):
     queue, sent = AccountMail(drill), []
     queue.request(EmailAddress("eve@mail.example"), is_new=True)
@@ -48,6 +49,7 @@ def test_mail_about_accounts_waits(drill, commands):
     assert len(sent) == 1
 
 
+@pytest.mark.proof
 def test_the_mail_server_is_not_asked_about_an_address(drill, commands):
     with mailbox(utf8=False) as box:
         settings = load_settings(
@@ -93,6 +95,7 @@ def test_a_database_that_goes_away_is_remembered_as_a_drill(drill, commands):
         assert len(received) == 1
 
 
+@pytest.mark.quick_cases("archive verify")
 @pytest.mark.parametrize(
     "command",
     [
@@ -127,6 +130,7 @@ def test_no_command_connects_to_the_outside(commands, command, tmp_path, monkeyp
         assert connections
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("command", ["go-live", "dismiss-restore"])
 def test_a_database_without_tables_gets_advice(commands, empty_database_url, command):
     commands.database_url = empty_database_url

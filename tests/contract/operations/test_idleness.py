@@ -38,6 +38,7 @@ WORK = {
 }
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("change", WORK, ids=range(len(WORK)))
 def test_a_maintenance_task_with_work_is_not_idle(postgres, change):
     postgres.person(1)
@@ -94,6 +95,7 @@ def test_an_idle_round_takes_few_transactions(ports):
     assert 0 < len(begun) <= 5
 
 
+@pytest.mark.proof
 def test_a_wrong_source_is_an_alarm_on_an_idle_site(ports, postgres):
     assert "wrong_source" in skippable_alarms(postgres.engine)
     postgres.run("UPDATE facts SET value = 'real' WHERE name = 'kind of ads'")
@@ -114,6 +116,7 @@ def test_the_first_round_after_idle_ones_publishes_a_job_and_refills_redis(ports
     assert one_round(ports).rebuilt
 
 
+@pytest.mark.proof
 def test_stored_problems_end_on_an_idle_site(ports, postgres):
     postgres.run("INSERT INTO failed_chores (chore, error) VALUES ('alerts', 'it failed')")
     ports.check_alarms()

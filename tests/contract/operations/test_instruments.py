@@ -289,7 +289,10 @@ FACTS = {
 """For each fault, the cause or remedy that each instrument must name."""
 
 
-@pytest.mark.quick_cases("forget_database", "silence_archive")
+@pytest.mark.quick_cases("silence_archive")
+@pytest.mark.ci_cases(
+    "change_archive", "fill_disk", "forget_database", "forget_redis", "pause", "silence_archive"
+)
 @pytest.mark.parametrize("happen", FACTS)
 def test_every_instrument_names_the_fault(
     database_url: str, redis_url: str, happen: Callable[[Scene], None]

@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.accounts.account_mail import AccountMail
 from ppcfetch.accounts.links import PasswordLinks
 from ppcfetch.settings import load_settings
@@ -26,6 +28,7 @@ def kept(postgres):
     return {row.email for row in postgres.run("SELECT email FROM users")}
 
 
+@pytest.mark.proof
 def test_only_an_invitation_that_nobody_can_accept_is_deleted(postgres):
     for name in ("expired", "disabled", "accepted", "unsent", "owner"):
         invite(postgres, name)

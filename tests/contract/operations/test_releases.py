@@ -49,7 +49,6 @@ def site(url, name=f"{SITE_CONNECTION} {OLDER} birch"):
     return psycopg.connect(libpq(url), application_name=name)
 
 
-@pytest.mark.quick
 def test_the_schema_needs_0_17_0(databases):
     url = databases.migrated()
     with maintenance_engine(url).connect() as connection:
@@ -57,6 +56,7 @@ def test_the_schema_needs_0_17_0(databases):
     databases.drop(url)
 
 
+@pytest.mark.soak
 def test_one_release_is_no_problem_whatever_folder_it_is_in(commands):
     start(commands, OURS, worker_of(f"{THIS_RELEASE.version}-a b schema {THIS_RELEASE.revision}"))
     with site(commands.database_url, with_release(SITE_CONNECTION)):
@@ -106,6 +106,7 @@ def test_mixed_releases_become_an_alarm_after_a_day(commands):
     assert after("0 hours") == []
 
 
+@pytest.mark.quick_cases("too old")
 @pytest.mark.parametrize(
     ("needs", "release", "advice", "is_alarm"),
     [
@@ -114,7 +115,6 @@ def test_mixed_releases_become_an_alarm_after_a_day(commands):
     ],
     ids=["previous", "too old"],
 )
-@pytest.mark.quick
 def test_an_upgrade_says_what_to_do_about_a_process(commands, needs, release, *, advice, is_alarm):
     commands.database.run(needs)
     start(commands, worker_of(release))

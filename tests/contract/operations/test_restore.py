@@ -78,7 +78,6 @@ def test_the_command_prints_the_checklist_and_records_the_restore(commands, empt
     assert copy.run("restore", "--check", "--drill", "-", content=OF_0_9_0).exit_code == 2
 
 
-@pytest.mark.quick
 def test_sessions_and_links_end(site):
     ada, link = site.signed_in(), f"/password/{site.services.links.create(ADA.id)}"
     site.services.address_changes.request(ADA.id, EmailAddress("new@mail.example"))
@@ -104,6 +103,7 @@ def test_doctor_repeats_the_notice_until_it_is_dismissed(commands):
     assert "restore" not in commands.findings()
 
 
+@pytest.mark.soak
 def test_a_backup_does_not_bring_back_the_failure_that_it_has_ended(commands, empty_database_url):
     commands.run("db", "record-backup", "--failed", "the disk is full")
     copy = replace(commands, database_url=empty_database_url)
@@ -156,7 +156,6 @@ def next_numbers(database):
     )
 
 
-@pytest.mark.quick
 def test_no_number_from_after_the_backup_or_an_earlier_restore_is_given_away(commands, databases):
     backup = backup_of(commands.database_url)
     given_out = next_numbers(commands.database)
@@ -221,6 +220,7 @@ def tell_of_a_stranger(url, redis_url, name, after):
         )
 
 
+@pytest.mark.ci_cases("this")
 @pytest.mark.parametrize("release", ["this", "0.9.0"])
 def test_no_reader_misses_news_however_often_a_backup_is_restored(commands, databases, release):
     content = OF_0_9_0 if release == "0.9.0" else backup_of(commands.database_url)

@@ -3,6 +3,8 @@
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
@@ -11,6 +13,8 @@ from ppcfetch.queue.postgres.sweep import PostgresSweepStore
 from tests.contract.database_rig import KEEPING, LEASE, MOMENT, RealRig, an_ad
 from tests.support.builders import NOON
 from tests.support.fakes.tables import LIMITS
+
+pytestmark = pytest.mark.proof
 
 
 def complete(postgres: RealRig, domain: str = "shop.example") -> tuple[int, int]:
@@ -34,6 +38,7 @@ def kept(postgres: RealRig) -> list[int]:
     return [row.id for row in postgres.run("SELECT id FROM fetches ORDER BY id")]
 
 
+@pytest.mark.quick
 def test_nothing_is_deleted_too_early(postgres: RealRig) -> None:
     complete(postgres)
     postgres.passes(KEEPING.page_log - MOMENT)
@@ -53,6 +58,7 @@ def test_the_page_log_is_deleted_first_then_ended_jobs(postgres: RealRig) -> Non
     assert postgres.job(job_id) is None
 
 
+@pytest.mark.quick
 def test_billed_searches_are_kept_for_a_hundred_days(postgres: RealRig) -> None:
     postgres.run(
         "INSERT INTO spending (sent_at, purpose, searches)"
@@ -74,6 +80,7 @@ def test_dead_jobs_are_kept_as_long_as_their_check(postgres: RealRig) -> None:
     assert postgres.row(job_id).error == "no use"
 
 
+@pytest.mark.quick
 def test_active_jobs_are_never_deleted(postgres: RealRig) -> None:
     queued = postgres.queued("one.example")
     running = postgres.lease(postgres.queued("two.example")).job.id
@@ -135,6 +142,7 @@ def test_an_active_job_of_an_old_check_is_kept(postgres: RealRig) -> None:
     assert fetch_id in kept(postgres)
 
 
+@pytest.mark.quick
 def test_days_without_ads_are_deleted(postgres: RealRig) -> None:
     shown = [
         replace(an_ad(1), first_shown=NOON, last_shown=NOON + timedelta(days=day))
@@ -154,6 +162,7 @@ def test_days_without_ads_are_deleted(postgres: RealRig) -> None:
     assert [tuple(row) for row in days] == [(first, 1, 0), (last, 0, 1)]
 
 
+@pytest.mark.quick
 def test_expired_sessions_are_deleted(postgres: RealRig) -> None:
     postgres.run("INSERT INTO users (email, password_hash) VALUES ('a@shop.example', 'x')")
     postgres.run(
@@ -186,6 +195,7 @@ def test_an_unwatched_domain_without_ads_is_deleted_with_its_last_check(
     assert [row.domain for row in left] == ["has-ads.example", "watched.example", "young.example"]
 
 
+@pytest.mark.quick
 def test_old_entries_of_the_audit_log_are_deleted(postgres: RealRig) -> None:
     postgres.audit.note(OperatorAction("ann", AuditAction.RETRY), "job 1")
     postgres.passes(KEEPING.checks + MOMENT)

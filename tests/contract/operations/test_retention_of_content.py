@@ -3,6 +3,8 @@
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.operations.retention import Pruner
 from tests.contract.database_rig import KEEPING, MOMENT, RealRig
@@ -41,6 +43,7 @@ def prune(
     return Pruner(postgres.engine, keeping).prune(length)
 
 
+@pytest.mark.proof
 def test_the_oldest_pictures_make_room(postgres: RealRig) -> None:
     shown(postgres, "shop.example", 1, 2, 3, 4, 5)
 
@@ -49,6 +52,7 @@ def test_the_oldest_pictures_make_room(postgres: RealRig) -> None:
     assert left(postgres) == [3, 4, 5]
 
 
+@pytest.mark.proof
 def test_pictures_that_watched_domains_show_stay(postgres: RealRig) -> None:
     """Also when a batch has no others."""
     shown(postgres, "watched.example", 1, 2, 3)
@@ -63,6 +67,7 @@ def test_pictures_that_watched_domains_show_stay(postgres: RealRig) -> None:
     assert left(postgres) == [1, 2, 3, 5]
 
 
+@pytest.mark.proof
 def test_pictures_go_by_worth_and_those_of_this_hour_last(postgres):
     for number, domain in enumerate(("watched.example", "listed.example", "shop.example"), 1):
         shown(postgres, domain, number)
@@ -90,6 +95,7 @@ def test_the_details_of_an_ad_are_kept_for_good(postgres):
     assert len(postgres.run("SELECT FROM ad_details")) == 1
 
 
+@pytest.mark.proof
 def test_pruning_rests_only_after_it_has_found_nothing(postgres: RealRig) -> None:
     pruner = Pruner(postgres.engine, replace(KEEPING, picture_bytes=0, batch=1), skip=2)
     assert pruner.prune(NOTHING) == 0

@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.operations.clock_change import correct_future_times
 from ppcfetch.operations.idleness import idle_tasks
 from ppcfetch.operations.public_status import read_status
@@ -12,6 +14,7 @@ from tests.contract.operations.test_alarms import deliver, problems
 HOUR = timedelta(hours=1)
 
 
+@pytest.mark.proof
 def test_waiting_work_is_no_alarm_until_workers_have_had_time_after_the_pause(commands):
     rig = commands.database
     commands.start_worker()
@@ -30,6 +33,7 @@ def test_waiting_work_is_no_alarm_until_workers_have_had_time_after_the_pause(co
     assert list(problems(commands)) == ["pending_interactive", "stuck_interactive"]
 
 
+@pytest.mark.proof
 def test_even_an_idle_sweep_deletes_only_the_expired_pause_and_records_it(commands):
     rig = commands.database
     commands.run("pause", "bulk", "--for", "59m60s")
@@ -44,6 +48,7 @@ def test_even_an_idle_sweep_deletes_only_the_expired_pause_and_records_it(comman
     assert rig.audit.about("pool bulk")[0].action.reason == "the timed pause ended by itself"
 
 
+@pytest.mark.proof
 def test_pausing_again_replaces_the_end(commands):
     endless = commands.json("pause", "bulk", "--reason", "new disk")["paused"]
     timed = commands.json("pause", "bulk", "--for", "1H 30m")["paused"]
@@ -63,6 +68,7 @@ def test_a_wrong_length_pauses_nothing(commands):
     assert commands.database.pauses.pause_of(Pool.BULK) is None
 
 
+@pytest.mark.proof
 def test_visitors_read_of_no_pause_that_is_over_although_no_sweep_has_deleted_it(commands):
     commands.run("pause", "interactive", "--for", "1h", "--reason", "new disks")
     commands.run("pause", "bulk", "--for", "2h", "--reason", "a large import")

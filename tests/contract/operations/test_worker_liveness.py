@@ -30,6 +30,7 @@ def state(commands):
     return first["state"], first["cut_off"], commands.json("status")[0]["workers"]
 
 
+@pytest.mark.proof
 def test_a_killed_worker_is_dead_everywhere(commands, worker):
     worker.lease(commands.database.queued())
     worker.die()

@@ -60,7 +60,6 @@ def reject_cursors_beyond(site, pages):
     return answer
 
 
-@pytest.mark.quick
 def test_a_check_that_fails_for_good_is_paid_once_and_its_watcher_is_asked_anew(start):
     site = small_site(start)
     _, maximum = watch_rival(site, OAK, Account(850, 50))
@@ -83,6 +82,7 @@ def test_a_check_that_fails_for_good_is_paid_once_and_its_watcher_is_asked_anew(
     assert read_whole(site) == [OAK]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("running", "days"), [(50, 0), (250, 3), (1995, 1)])
 def test_a_clean_check_at_the_top_of_its_range_stays_below_the_maximum(start, running, days):
     site = small_site(start)
@@ -97,6 +97,7 @@ def test_a_clean_check_at_the_top_of_its_range_stays_below_the_maximum(start, ru
     assert estimate < site.billed - before < maximum
 
 
+@pytest.mark.ci_cases("True")
 @pytest.mark.parametrize("by_program", [False, True])
 def test_the_maximum_counts_across_continuations(start, by_program):
     site = small_site(start, pages_per_day=13)
@@ -191,6 +192,7 @@ def test_a_colleague_s_stop_ends_no_agreement(start):
     assert read_whole(site) == [OAK]
 
 
+@pytest.mark.soak
 def test_an_outage_ends_no_agreement(start):
     site = small_site(start)
     watch_rival(site, OAK, Account(850, 50))
@@ -205,6 +207,7 @@ def test_an_outage_ends_no_agreement(start):
     assert read_whole(site) == [OAK]
 
 
+@pytest.mark.soak
 def test_a_check_that_outgrows_the_share_goes_on_after_the_renewal(start):
     site = small_site(start, plan=20)
     estimate, maximum = watch_rival(site, OAK, Account(1995, 50))
@@ -232,6 +235,7 @@ def test_a_check_that_has_lost_its_place_is_not_repeated_in_vain(start):
         assert text.count("had to wait, and must begin again at the top") == 1
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("running", "forecast"), [(50, "waits at least until"), (150, "Not even a whole month")]
 )
@@ -267,6 +271,7 @@ def test_a_monthly_full_check_that_an_earlier_release_has_postponed_is_not_sent(
         assert not read_watch_notes(connection, subscription, site.ada.id).sentences
 
 
+@pytest.mark.soak
 def test_an_unanswered_question_reserves_nothing_and_a_later_answer_may_wait(start):
     site = small_site(start, plan=80)
     ben = Person(site.site, "ben", operator=False)
@@ -283,6 +288,7 @@ def test_an_unanswered_question_reserves_nothing_and_a_later_answer_may_wait(sta
     assert "waits at least until the plan renews" in question(site, ben)
 
 
+@pytest.mark.soak
 def test_two_people_who_each_agree_to_110_of_250_searches_get_their_charts_in_turn(start):
     site = start(per_month=250, renews_on=RENEWAL)
     ben = Person(site.site, "ben", operator=False)
@@ -303,6 +309,7 @@ def test_two_people_who_each_agree_to_110_of_250_searches_get_their_charts_in_tu
     assert set(read_whole(site)) == {TEAK, OAK}
 
 
+@pytest.mark.soak
 def test_the_form_forecasts_only_this_period_and_slowed_watches_are_told_once(start):
     site = small_site(start, plan=40)
     path = watch_brands(site, [(50, 40), (2450, 50), (950, 50)])

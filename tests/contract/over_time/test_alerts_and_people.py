@@ -24,6 +24,8 @@ from tests.contract.over_time.year.model import id_of
 from tests.support.archives.emulated import LoneRun
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 JANE = "Jane Bluebird"
 
 
@@ -66,7 +68,6 @@ def test_a_name_that_only_a_finding_still_has_can_be_hidden(product, ada):
     assert "Jane" not in ada.get(PAGE).text + str(product.run("SELECT * FROM brand_findings"))
 
 
-@pytest.mark.proof
 def test_a_waiting_message_forgets_a_hidden_name_that_only_its_notes_have(product, ada):
     ada.ad(JANE, "Tents")
     ada.post(f"/advertisers/{id_of(JANE)}/watch")
@@ -92,7 +93,6 @@ def test_a_waiting_message_forgets_a_hidden_name_that_only_its_notes_have(produc
     assert JANE not in str([job.checkpoint for job in product.run("SELECT * FROM jobs")])
 
 
-@pytest.mark.proof
 def test_changing_words_piles_up_no_searches_and_the_last_words_get_their_turn(product, ada):
     def queued():
         update_alerts(product.engine, DAY)
@@ -109,7 +109,7 @@ def test_changing_words_piles_up_no_searches_and_the_last_words_get_their_turn(p
     assert queued() == 30
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_many_words_make_the_batches_of_new_ads_smaller(product, ada):
     ada.save()
     for _ in range(3):

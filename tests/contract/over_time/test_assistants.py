@@ -106,6 +106,7 @@ def test_the_tools_give_the_figures_and_minimums_of_the_api(start, seed):
         assert_same_as_the_api(rival.readers, monday)
 
 
+@pytest.mark.ci_cases("stopped_at_its_ceiling-3")
 @pytest.mark.parametrize(
     ("produce", "ceiling"), [(stopped_at_its_ceiling, 3), (broke_off_twice, 1000), (held_up, 1000)]
 )
@@ -135,6 +136,7 @@ def test_the_days_before_a_first_check_are_not_called_quiet(start):
     assert warning not in assistant.ask("get_news", since=str(today + DAY))
 
 
+@pytest.mark.soak
 def test_a_new_list_points_to_earlier_news_and_merged_new_ads_name_all_their_days(start):
     readers = Readers(start, lambda checker: checker.check(), SteadyShop(5, 1))
     assistant, today = assistant_of(readers.site), archive_day(readers.site.now)
@@ -157,7 +159,6 @@ def billed(start):
     return site
 
 
-@pytest.mark.quick
 def test_a_loop_starts_only_five_billed_checks_for_each_user(billed):
     assistants = [assistant_of(billed), Assistant.of(billed.site, billed.ada, may_request=True)]
 
@@ -180,6 +181,7 @@ def test_a_loop_starts_only_five_billed_checks_for_each_user(billed):
     assert "is requested" in assistant_of(billed, bob).ask("request_check", domain="ads-7.example")
 
 
+@pytest.mark.soak
 def test_a_request_beyond_the_running_checks_uses_up_none_of_the_five(billed):
     assistant, at_once = assistant_of(billed), billed.site.config.check_limits.at_once
     for size in range(at_once):

@@ -88,6 +88,7 @@ def ada(product):
     return Owner(product)
 
 
+@pytest.mark.soak
 def test_what_stands_is_summed_up_once_and_each_new_ad_is_told_once(product, ada):
     for _ in range(2):
         ada.ad("Summit", "Bluebird tents")
@@ -163,6 +164,7 @@ def test_a_form_without_a_look_up_warns_that_the_own_accounts_will_be_reported(a
     assert "your own accounts may be missing" in ada.get(form).text
 
 
+@pytest.mark.soak
 def test_a_late_ad_is_new_for_30_days_and_of_somebody_else_for_ever(ada):
     ada.ad("Summit", "Bluebird tents")
     ada.save()
@@ -177,6 +179,7 @@ def test_a_late_ad_is_new_for_30_days_and_of_somebody_else_for_ever(ada):
     assert ada.told() == [("Summit", 1, 1)]
 
 
+@pytest.mark.soak
 def test_the_next_notification_counts_only_the_ads_found_since(ada):
     ada.save()
     for goods in ("tents", "boots", "parkas"):
@@ -184,6 +187,7 @@ def test_the_next_notification_counts_only_the_ads_found_since(ada):
         assert ada.told() == [("Summit", 1, 1)]
 
 
+@pytest.mark.ci_cases("True")
 @pytest.mark.parametrize("was_read", [True, False])
 def test_an_old_ad_that_is_resumed_is_told_once(product, ada, was_read):
     running = ada.ad("Summit", "Bluebird tents")
@@ -205,6 +209,7 @@ def test_an_old_ad_that_is_resumed_is_told_once(product, ada, was_read):
     assert ada.told() == [], "it ran on while nobody checked"
 
 
+@pytest.mark.soak
 def test_words_that_come_late_are_found_and_their_quotation_stays(product, ada):
     ada.save()
     old, _ = ada.ad("Summit", "Tents", first=-90), ada.ad("Harbor")
@@ -220,6 +225,7 @@ def test_words_that_come_late_are_found_and_their_quotation_stays(product, ada):
     assert "read from a picture" in ada.get(PAGE).text
 
 
+@pytest.mark.soak
 def test_words_that_are_committed_after_later_ones_are_not_missed(product, ada):
     ada.save()
     ada.ad("Summit", "Tents")
@@ -230,6 +236,7 @@ def test_words_that_are_committed_after_later_ones_are_not_missed(product, ada):
     assert ada.told() == [("Summit", 1, 1)]
 
 
+@pytest.mark.soak
 def test_a_finding_that_is_being_committed_comes_in_the_next_notification(product, ada):
     ada.save()
     ada.ad("Summit", "Bluebird")
@@ -244,7 +251,6 @@ def test_a_finding_that_is_being_committed_comes_in_the_next_notification(produc
     assert ada.messages() == []
 
 
-@pytest.mark.quick
 def test_the_brands_own_address_in_an_ad_is_no_finding_but_a_look_alike_is(ada):
     ada.save()
     ada.ad("Summit", "Tents", to=BRAND, display_url=f"www.{BRAND}/tents")
@@ -252,6 +258,7 @@ def test_the_brands_own_address_in_an_ad_is_no_finding_but_a_look_alike_is(ada):
     assert ada.findings() == {"Harbor": 1}
 
 
+@pytest.mark.soak
 def test_other_words_keep_reviews_and_tell_nothing_twice(ada):
     for name, headline in (("Summit", "Bluebird"), ("Harbor", "Skytent"), ("Bakery", "Bluebird")):
         ada.ad(name, headline)
@@ -298,6 +305,7 @@ def test_a_marked_domain_leads_to_its_advertiser_whose_pictures_are_kept(product
     assert "unless you mark it" in ada.get(f"{payer}/evidence").text
 
 
+@pytest.mark.soak
 def test_suggested_names_are_checked_until_they_are_cleared(product, ada):
     bakery, its_domain, parked = (
         id_of("Bluebird Bakery"),
@@ -446,6 +454,7 @@ def test_no_notification_quotes_a_hidden_name_and_none_rests_on_it(product, ada)
     assert "Jane" not in told
 
 
+@pytest.mark.soak
 def test_a_lists_subscription_hears_only_of_its_own_brands(product, ada):
     ada.ad("Summit", "Bluebird")
     ada.save()
@@ -465,6 +474,7 @@ def test_a_person_without_messages_is_told_so(product, ada):
     assert "No notification tells you" in ada.get(PAGE).text
 
 
+@pytest.mark.soak
 def test_a_common_word_stays_within_limits_and_says_so(product, ada):
     product.run(
         "INSERT INTO ad_content (domain, advertiser_id, creative_id, headline)"

@@ -37,6 +37,7 @@ def kinds_of_news(site):
     return [row.kind for row in site.postgres.run("SELECT kind FROM events WHERE is_news")]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("source", "fault", "full_walk_days"),
     [
@@ -74,6 +75,7 @@ def test_the_last_count_stays_with_its_date(start, source, fault, full_walk_days
     assert answer["running_ads"] == running
 
 
+@pytest.mark.soak
 def test_a_list_whose_total_has_fallen_too_is_believed_at_once(start):
     site = watched(start, Account(200, 200), Account(750, 550))
     site.shops[SHOP].pop()
@@ -83,6 +85,7 @@ def test_a_list_whose_total_has_fallen_too_is_believed_at_once(start):
     assert (site.checks(SHOP)[1:], count(site).running_ads) == ([("full", "done")], 200)
 
 
+@pytest.mark.soak
 def test_a_takedown_whose_total_falls_too_takes_two_checks(start):
     site = watched(start, Account(10, 10), Account(440, 440))
     site.shops[SHOP].pop()
@@ -91,6 +94,7 @@ def test_a_takedown_whose_total_falls_too_takes_two_checks(start):
     assert site.postgres.run("SELECT lost FROM fetches ORDER BY id") == [(0,), (0,), (440,)]
 
 
+@pytest.mark.soak
 def test_a_list_that_stays_short_is_checked_as_usual_and_is_no_takedown(start):
     site = watched(start, Account(4450, 4450), source="emulator", settings={"schedule_hours": 24})
     site.subscribe(frequency=Frequency.WEEKLY)
@@ -110,6 +114,7 @@ def test_a_list_that_stays_short_is_checked_as_usual_and_is_no_takedown(start):
     assert kinds_of_news(site) == ["tracking_began"]
 
 
+@pytest.mark.soak
 def test_the_page_names_the_kind_of_check_that_ends_a_short_list(start):
     site = start("emulator", {"full_walk_days": 3})
     site.shops[SHOP] = [Account(450, 50)]
@@ -130,6 +135,7 @@ def test_the_page_names_the_kind_of_check_that_ends_a_short_list(start):
     assert "keeps breaking off" not in shown(site)
 
 
+@pytest.mark.soak
 def test_a_new_advertiser_is_told_at_once_and_only_once(start):
     site = watched(start, Account(450, 350))
     before = count(site).running_ads
@@ -146,6 +152,7 @@ def test_a_new_advertiser_is_told_at_once_and_only_once(start):
     assert "broke off" not in shown(site)
 
 
+@pytest.mark.soak
 def test_ads_that_came_since_the_last_full_check_are_expected_too(start):
     site = watched(start, Account(150, 50))
     grow(site, 300)
@@ -174,6 +181,7 @@ def test_a_broken_list_neither_completes_nor_counts_a_partly_read_domain(start):
     assert site.postgres.run(stored) == [(None, False, True)]
 
 
+@pytest.mark.soak
 def test_only_the_first_repeat_comes_before_the_interval(start):
     site = watched(start, Account(450, 350))
     break_off(site)
@@ -185,6 +193,7 @@ def test_only_the_first_repeat_comes_before_the_interval(start):
     assert [wait.days for wait in waits] == [0, 1, 1]
 
 
+@pytest.mark.soak
 def test_repeats_stay_within_the_share(start):
     site = watched(start, Account(450, 350), plan=20)
     share, before = site.quota.automatic_left, site.billed

@@ -58,6 +58,7 @@ def read():
         yield reader.transcribe
 
 
+@pytest.mark.ci_cases("a script")
 @pytest.mark.parametrize("as_picture", [True, False], ids=["a screenshot", "a script"])
 def test_an_ad_keeps_its_words_and_its_next_change_is_news(start, read, as_picture):
     shop = Shop(start, read, as_picture=as_picture)

@@ -18,6 +18,8 @@ from tests.contract.over_time.stopping import MINUTE, call_api, create_list, pau
 from tests.contract.over_time.year.installation import Person
 from tests.support.tiers import sample
 
+pytestmark = pytest.mark.soak
+
 SEEDS = range(*map(int, os.environ.get("MINDS", sample("0:1", soak="0:10")).split(":")))
 SECOND = timedelta(seconds=1)
 SHOPS = {f"shop-{ads}.example": ads for ads in (7, 150, 250, 350, 450, 550, 850)}
@@ -162,7 +164,6 @@ def searches_in_busiest_hour(sent_at):
     return max(sum(start <= at < start + HOUR for at in sent_at) for start in sent_at)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("per_hour", [50, 250])
 def test_every_check_is_wanted_and_ends_within_the_hourly_limit(start, per_hour, seed):

@@ -44,7 +44,6 @@ def ads_of_days(count):
     )
 
 
-@pytest.mark.quick
 def test_a_retry_that_finds_nothing_leaves_a_part_a_part(checker_of):
     checker = checker_of(MOSTLY_OLD, "emulator")
     checker.check(**EMPTY, after_calls=3)
@@ -60,6 +59,7 @@ def test_a_retry_that_finds_nothing_leaves_a_part_a_part(checker_of):
     assert (record(checker)["is_partial"], checker.invented) == (False, [])
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("left", "lost"), [(0, 200), (150, 0)])
 def test_a_loss_completes_a_partial_domain_when_it_has_lasted_a_day(checker_of, left, lost):
     checker = checker_of(MOSTLY_RUNNING)
@@ -76,6 +76,7 @@ def test_a_loss_completes_a_partial_domain_when_it_has_lasted_a_day(checker_of, 
     assert (check.lost, record(checker)["is_partial"]) == (lost, False)
 
 
+@pytest.mark.soak
 def test_a_watch_waits_its_interval_for_a_loss_to_be_confirmed(checker_of):
     checker = checker_of(MOSTLY_OLD, "emulator", schedule_hours=24)
     checker.check(**NO_RESULTS)
@@ -91,7 +92,6 @@ def test_a_watch_waits_its_interval_for_a_loss_to_be_confirmed(checker_of):
     assert kinds(checker)[0] == "taken_down"
 
 
-@pytest.mark.quick
 def test_a_user_gets_all_ads_of_a_short_list_at_once(checker_of):
     checker = checker_of(MOSTLY_OLD)
     break_off_twice(checker)
@@ -107,6 +107,7 @@ def test_a_user_gets_all_ads_of_a_short_list_at_once(checker_of):
     assert len(checker.site.checks(SHOP)) == 3
 
 
+@pytest.mark.soak
 def test_a_short_check_completes_a_domain_whose_check_was_held_up(checker_of):
     checker = checker_of(MOSTLY_RUNNING)
     checker.check(pause=(1, DAY))
@@ -117,6 +118,7 @@ def test_a_short_check_completes_a_domain_whose_check_was_held_up(checker_of):
     assert (check.kind, record(checker)["is_partial"]) == ("refresh", False)
 
 
+@pytest.mark.soak
 def test_opening_the_page_starts_only_the_usual_check(checker_of):
     checker = checker_of(MOSTLY_OLD)
     break_off_twice(checker)
@@ -131,6 +133,7 @@ def test_opening_the_page_starts_only_the_usual_check(checker_of):
     assert checker.site.checks(SHOP)[2:] == [("refresh", "active")]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("is_operator", [False, True])
 def test_pressing_twice_confirms_no_takedown(checker_of, is_operator):
     checker = checker_of(MOSTLY_OLD)
@@ -147,6 +150,7 @@ def test_pressing_twice_confirms_no_takedown(checker_of, is_operator):
     assert checker.retry(**EMPTY).lost == 200
 
 
+@pytest.mark.soak
 def test_completing_keeps_to_the_ceiling(checker_of):
     checker = checker_of(MOSTLY_OLD, ask_above_pages=6)
     break_off_twice(checker)
@@ -157,6 +161,7 @@ def test_completing_keeps_to_the_ceiling(checker_of):
     assert checker.site.postgres.run("SELECT pages FROM fetches WHERE needs_consent") == [(6,)]
 
 
+@pytest.mark.soak
 def test_completing_keeps_to_the_allowance(checker_of):
     checker = checker_of(MOSTLY_OLD, "emulator", pages_per_day=1)
     break_off_twice(checker)
@@ -166,7 +171,6 @@ def test_completing_keeps_to_the_allowance(checker_of):
     assert len(checker.site.checks(SHOP)) == 2
 
 
-@pytest.mark.quick
 def test_the_api_completes_a_domain_only_if_it_is_told_to(checker_of):
     checker = checker_of(MOSTLY_OLD)
     break_off_twice(checker)
@@ -182,7 +186,6 @@ def test_the_api_completes_a_domain_only_if_it_is_told_to(checker_of):
     assert post_check(checker, json={"complete": True}).status_code == 200
 
 
-@pytest.mark.quick
 def test_a_first_listing_that_may_be_cut_claims_nothing_before_its_last_ad(checker_of):
     checker = checker_of(SteadyShop(0, 0, ads_of_days(298)))
 
@@ -201,6 +204,7 @@ def test_a_first_listing_that_may_be_cut_claims_nothing_before_its_last_ad(check
     assert (record(checker)["ads"], record(checker)["is_partial"]) == (298, False)
 
 
+@pytest.mark.soak
 def test_exactly_300_running_ads_are_whole_a_day_later_and_get_their_news(checker_of):
     checker = checker_of(SteadyShop(300, 0, partner_ads=0))
     assert (checker.check().state, checker.searches) == ("done", 4)
@@ -216,6 +220,7 @@ def test_exactly_300_running_ads_are_whole_a_day_later_and_get_their_news(checke
     assert "ads_stopped" in kinds(checker)
 
 
+@pytest.mark.soak
 def test_the_first_check_of_exactly_300_ads_reports_that_they_have_stopped(checker_of):
     stopped = tuple(shop_ad(number, last_day=TODAY - 20 * DAY) for number in range(300))
     checker = checker_of(SteadyShop(0, 0, stopped))

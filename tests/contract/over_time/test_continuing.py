@@ -34,7 +34,6 @@ def states(site):
     return [state for _kind, state in site.checks(SHOP)]
 
 
-@pytest.mark.quick
 def test_read_all_pays_only_for_the_pages_that_are_missing(start):
     site = start()
     workers = stop_during_page(site, 6)
@@ -49,6 +48,7 @@ def test_read_all_pays_only_for_the_pages_that_are_missing(start):
     assert site.postgres.run("SELECT ads FROM domains") == [(650,)]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("page", "delay", "expected"),
     [
@@ -70,6 +70,7 @@ def test_a_check_starts_again_unless_its_cursor_is_worth_trying(start, page, del
     assert states(site) == expected
 
 
+@pytest.mark.soak
 def test_a_check_whose_cursor_has_expired_still_finds_all_ads(start):
     site = start()
     workers = stop_during_page(site, 6)
@@ -82,6 +83,7 @@ def test_a_check_whose_cursor_has_expired_still_finds_all_ads(start):
     assert site.billed - 6 <= shown
 
 
+@pytest.mark.soak
 def test_a_watch_waits_as_after_any_cancellation_and_then_starts_its_own_check(start):
     site = start()
     site.watch([SHOP])
@@ -159,6 +161,7 @@ def test_those_who_had_requested_it_do_not_inherit_it_from_whoever_continues_it(
     assert len(site.postgres.run("SELECT FROM spending WHERE user_id = :id", id=site.ada.id)) == 3
 
 
+@pytest.mark.soak
 def test_the_price_of_starting_again_counts_the_ads_that_were_found(start):
     site = start("serpapi", {"ask_above_pages": 12})
     site.shops[SHOP] = [Account(1750, running=50)]

@@ -20,6 +20,8 @@ from tests.contract.over_time.test_shared_costs import (
 from tests.contract.over_time.year.installation import Person
 from tests.support.tiers import sample
 
+pytestmark = pytest.mark.proof
+
 WEIGHTS = {
     "look_up": 1,
     "read_all": 1,
@@ -180,7 +182,7 @@ class Crowd:
             self._has_acted = False
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("1-google", "3-google")
 @pytest.mark.parametrize("source", ["serpapi", "google"])
 # Seeds 17 and 29 end with a check that its payer leaves while somebody else watches the domain.
 @pytest.mark.parametrize("seed", sorted({*range(sample(4, soak=100)), 17, 29}))

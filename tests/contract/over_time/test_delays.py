@@ -23,7 +23,7 @@ pytestmark = pytest.mark.proof
 MOSTLY_RUNNING = SteadyShop(450, 1)
 
 
-@pytest.mark.quick_cases("the top does not")
+@pytest.mark.ci_cases("the top does not")
 @pytest.mark.parametrize(
     ("after", "pause", "extra", "is_minimum"),
     [
@@ -52,6 +52,7 @@ def test_a_held_up_check_sends_at_most_one_more_search(
         assert checker.count.running_ads == checker.shop.running(checker.shown_at)
 
 
+@pytest.mark.soak
 def test_the_next_short_check_makes_a_held_up_check_exact_and_announces_no_old_ad(checker_of):
     checker = checker_of(MOSTLY_RUNNING)
     checker.check(pause=(1, DAY))
@@ -84,6 +85,7 @@ def test_a_held_up_check_that_cannot_afford_the_top_ends_without_it(start):
     assert (check.state, checker.searches, checker.count.is_minimum) == ("done", 5, True)
 
 
+@pytest.mark.soak
 def test_a_first_check_that_waits_at_the_hourly_limit_misses_no_ad(start):
     site = start("serpapi", start=MORNING, per_month=250, per_hour=50)
     site.billing.charge(49)
@@ -115,6 +117,7 @@ class HalfPastShop(SteadyShop):
         return super().listed(now - (now - MORNING - HOUR / 2) % HOUR)
 
 
+@pytest.mark.soak
 def test_a_computer_that_is_on_for_an_hour_every_third_day_gets_through_a_list(start):
     site = start("serpapi", start=MORNING, per_month=250, per_hour=50)
     shops = {f"shop{number:02}.example": HalfPastShop(330 + number, 1) for number in range(20)}
@@ -159,6 +162,7 @@ def test_a_notification_goes_by_the_end_of_a_delayed_check(checker_of):
     assert len(site.notifications()) == 1
 
 
+@pytest.mark.soak
 def test_no_result_stays_in_the_future_when_the_clock_is_set_back(checker_of):
     checker = checker_of(MOSTLY_RUNNING)
     postgres = checker.site.postgres

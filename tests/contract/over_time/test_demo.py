@@ -115,6 +115,7 @@ def assert_true_moves(agency, day):
     assert PRICE.findall(before.text) != PRICE.findall(after.text)
 
 
+@pytest.mark.ci_cases("0")
 @pytest.mark.parametrize("day", range(0, ROUND, sample(29, soak=1)))
 def test_a_first_start_shows_true_price_moves_on_any_date(agency, day):
     start(agency, day, is_demo=True)
@@ -133,6 +134,7 @@ def test_a_first_start_shows_true_price_moves_on_any_date(agency, day):
     assert_true_moves(agency, day)
 
 
+@pytest.mark.soak
 def test_later_starts_show_the_moves_of_their_own_days(agency):
     for day in (0, 1, 9, 45, 170, 171, 700, 701):
         start(agency, day)

@@ -65,6 +65,7 @@ def reverse_pages(site):
     site.emulator.answer = answer
 
 
+@pytest.mark.soak
 def test_the_price_of_watching_is_nearly_that_after_the_complete_check(site):
     site.look_up(SHOP)
     assert count_of(site) == EarlyCount(230, START.date(), is_exact=True)
@@ -79,6 +80,7 @@ def test_the_price_of_watching_is_nearly_that_after_the_complete_check(site):
     assert read(site.ada, PAGE, "//h2[@id='running']").startswith("230 running ads")
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("running", "count"), [(230, "230"), (700, "at least 300")])
 def test_pages_and_reports_keep_the_count_and_its_day_through_checks_of_the_newest_page(
     site, running, count
@@ -112,6 +114,7 @@ def test_a_report_that_opens_with_the_clients_early_count_names_its_source(site)
     assert opening in read(site.ada, link, "//body")
 
 
+@pytest.mark.soak
 def test_a_report_on_a_past_period_has_no_later_count(site):
     path = watch_list(site, SHOP, client_ads=850)
 
@@ -123,6 +126,7 @@ def test_a_report_on_a_past_period_has_no_later_count(site):
         assert ("no figures for your site" in report) is not is_shown
 
 
+@pytest.mark.soak
 def test_an_exact_count_from_the_newest_page_replaces_an_older_one(site):
     site.shops[SHOP] = [Account(850, 50)]
     watch_list(site, SHOP)
@@ -169,6 +173,7 @@ def test_a_check_that_passes_the_running_ads_a_day_later_gives_only_a_lower_boun
     assert count_of(site) == EarlyCount(450, START.date())
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("days_later", [0, 1])
 def test_the_count_grows_with_the_advertisers_while_a_stopped_check_goes_on(site, days_later):
     site.shops[SHOP] = [Account(850, 700)]
@@ -205,6 +210,7 @@ def test_a_list_says_once_why_a_row_has_no_chart(site):
     assert "once you agree" not in read(ben, path) + read(ben, PAGE)
 
 
+@pytest.mark.ci_cases("cancelled-was stopped")
 @pytest.mark.parametrize(
     ("state", "reason"),
     [("active", "has been requested"), ("failed", "failed"), ("cancelled", "was stopped")],

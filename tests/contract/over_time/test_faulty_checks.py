@@ -14,6 +14,8 @@ from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.steady_shop import MORNING, SteadyShop, shop_ad
 from tests.support.tiers import sample
 
+pytestmark = pytest.mark.proof
+
 CHANGING_ADS = tuple(
     shop_ad(500 + age, MORNING.date() - (age + 19) * DAY, MORNING.date() - age * DAY)
     for age in range(-45, 380)
@@ -89,7 +91,8 @@ FAULT_CASES = [
 ]
 
 
-@pytest.mark.quick_cases(
+@pytest.mark.ci_cases(
+    "('bad_request_400', 'provider', 0)",
     "('empty_object', 'provider', 0)",
     "('list_without_cursor', 'provider', 0)",
     "('list_without_results', 'provider', 0)",
@@ -135,7 +138,7 @@ RETRY_STARTS = {
 RETRY_CASES = [(fault, start, seed) for seed in ROUNDS for fault in GAPS for start in RETRY_STARTS]
 
 
-@pytest.mark.quick_cases(
+@pytest.mark.ci_cases(
     "('empty_object', 'new, large', 0)",
     "('list_without_results', 'known', 0)",
     "('list_without_results', 'new, large', 0)",
@@ -175,7 +178,7 @@ PAUSE_CASES = [
 ]
 
 
-@pytest.mark.quick_cases(
+@pytest.mark.ci_cases(
     "(datetime.timedelta(days=90), 'emulator', 0)", "(datetime.timedelta(days=90), 'provider', 0)"
 )
 @pytest.mark.parametrize("case", PAUSE_CASES, ids=str)

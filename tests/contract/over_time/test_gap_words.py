@@ -40,7 +40,6 @@ def change(checker, *ads):
     checker.passes(DAY)
 
 
-@pytest.mark.quick
 def test_ads_that_a_first_check_has_missed_end_no_offer_and_cut_no_price(checker_with):
     checker = checker_with(
         shop_ad(901, last_day=TODAY - 20 * DAY, headline="20% Off Boots"),
@@ -70,6 +69,7 @@ def test_an_offer_is_not_new_if_its_earlier_ads_may_be_behind_the_gap(checker_of
     assert moves(checker) == []
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("gap", [{"pause": (1, 10 * DAY)}, NO_CURSOR], ids=["delay", "cut"])
 def test_a_later_check_with_a_gap_reports_an_edit_and_leaves_new_ads_to_the_next(checker_with, gap):
     edited = shop_ad(FIRST, headline="Tents From $80")
@@ -88,6 +88,7 @@ def test_a_later_check_with_a_gap_reports_an_edit_and_leaves_new_ads_to_the_next
     assert sorted(moves(checker)) == [("new_offer", True), ("price_cut", True)]
 
 
+@pytest.mark.soak
 def test_a_second_price_is_no_cut_while_the_ad_with_the_first_may_have_been_missed(checker_with):
     old = shop_ad(MIDDLE, headline="Tents From $80")
     checker = checker_with(old)

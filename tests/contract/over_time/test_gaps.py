@@ -21,7 +21,7 @@ def show_only(checker, count, withheld=0):
     checker.show(ads[:count], withheld)
 
 
-@pytest.mark.quick_cases("emulator-empty_object", "searchapi-empty_object")
+@pytest.mark.ci_cases("emulator-empty_object", "emulator-missing_dates", "searchapi-empty_object")
 @pytest.mark.parametrize(
     "fault",
     [
@@ -47,6 +47,7 @@ def test_the_next_check_repairs_a_first_check_with_a_gap(checker_of, source, fau
     assert (checker.count.is_minimum, checker.invented) == (False, [])
 
 
+@pytest.mark.ci_cases("repeat_cursor")
 @pytest.mark.parametrize("fault", ["repeat_cursor", "repeat_page", "empty_page", "endless_pages"])
 def test_a_list_that_never_ends_is_not_whole_at_the_lower_bound_of_its_total(checker_of, fault):
     checker = checker_of(SteadyShop(20, 3), "emulator")
@@ -57,6 +58,7 @@ def test_a_list_that_never_ends_is_not_whole_at_the_lower_bound_of_its_total(che
     assert (check.state, checker.invented) == ("partial", [])
 
 
+@pytest.mark.ci_cases("{'fault': 'empty_object', 'after_calls': 1}")
 @pytest.mark.parametrize(
     "fault", [{"fault": "empty_object", "after_calls": 1}, {"fault": "foreign_rows"}], ids=str
 )
@@ -130,6 +132,7 @@ def test_a_list_that_hides_ads_keeps_the_news_that_it_supports(checker_of, withh
     assert checker.site.postgres.run(started, day=LONG_AGO) == [(31,)]
 
 
+@pytest.mark.soak
 def test_a_check_that_fills_a_gap_announces_an_ad_that_was_listed_late(checker_of):
     checker = checker_of(MOSTLY_OLD)
     for _check in range(2):
@@ -141,6 +144,7 @@ def test_a_check_that_fills_a_gap_announces_an_ad_that_was_listed_late(checker_o
     assert checker.new_ads_of(checker.check(full=True)) == 1
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("was_checked", [False, True])
 def test_a_delay_does_not_excuse_a_list_that_hides_ads(checker_of, was_checked):
     checker = checker_of(SteadyShop(20, 1, withheld=600))
@@ -156,6 +160,7 @@ def test_a_delay_does_not_excuse_a_list_that_hides_ads(checker_of, was_checked):
     assert not checker.activity.completeness.covers(LONG_AGO, MORNING.date())
 
 
+@pytest.mark.soak
 def test_a_short_check_with_rows_of_other_domains_removes_nothing(checker_of):
     checker = checker_of(SteadyShop(330, 1), "emulator")
     checker.check()
@@ -184,6 +189,7 @@ def test_a_short_list_that_loses_its_running_ads_buys_one_full_check(checker_of)
     assert [act for act in checker.invented if act.kind != "advertiser_quiet"] == acts
 
 
+@pytest.mark.soak
 def test_a_list_that_stays_short_can_be_taken_down(checker_of):
     checker = checker_of(MOSTLY_OLD)
     for _check in range(2):
@@ -196,6 +202,7 @@ def test_a_list_that_stays_short_can_be_taken_down(checker_of):
     assert checker.check().lost == 200
 
 
+@pytest.mark.soak
 def test_a_cut_within_the_total_removes_nothing_until_a_check_a_day_later_agrees(checker_of):
     checker = checker_of(SteadyShop(296, 0))
     checker.check()
@@ -211,6 +218,7 @@ def test_a_cut_within_the_total_removes_nothing_until_a_check_a_day_later_agrees
     assert (checker.count.running_ads, checker.count.is_minimum) == (200, False)
 
 
+@pytest.mark.soak
 def test_a_takedown_that_leaves_a_full_page_takes_two_checks(checker_of):
     checker = checker_of(SteadyShop(2500, 0))
     checker.check()
@@ -221,7 +229,6 @@ def test_a_takedown_that_leaves_a_full_page_takes_two_checks(checker_of):
     assert [checker.check().lost for _check in range(2)] == [0, 2400]
 
 
-@pytest.mark.quick
 def test_a_whole_check_withdraws_what_an_unnoticed_cut_has_invented(checker_of):
     checker = checker_of(MOSTLY_OLD)
     show_only(checker, 210)
@@ -236,6 +243,7 @@ def test_a_whole_check_withdraws_what_an_unnoticed_cut_has_invented(checker_of):
     assert (checker.invented, checker.site.postgres.run(news)) == ([], told)
 
 
+@pytest.mark.ci_cases("emulator")
 @pytest.mark.parametrize("source", ["emulator", "serpapi", "searchapi"])
 def test_a_first_check_asks_again_before_it_believes_in_no_ads(checker_of, source):
     checker = checker_of(MOSTLY_OLD, source)

@@ -38,6 +38,7 @@ def mail_of(player, day, *groups):
     return " ".join(" ".join(map(mail_text, mails)).split())
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("old_ads_end", "sentence"), [(7, "has a new message"), (99, "launched 6 text ads")]
 )
@@ -51,6 +52,7 @@ def test_a_message_is_mailed_once_with_or_without_a_launch(player, old_ads_end, 
     assert player.site.run("SELECT held_events FROM subscriptions") == [([],)]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("later", "is_told"),
     [
@@ -67,6 +69,7 @@ def test_an_ending_is_mailed_if_other_ads_begin_but_not_after_a_pause(player, la
     assert [f"no longer advertises: “{OFFER}”" in one for one in mails] == [is_told, False]
 
 
+@pytest.mark.soak
 def test_a_message_without_a_launch_reaches_a_subscription_for_at_once(player):
     ads = ("Good Shoes", -200, 7, 6), (MESSAGE, 6, 99, 6)
     mail_of(player, 0, *ads)
@@ -77,6 +80,7 @@ def test_a_message_without_a_launch_reaches_a_subscription_for_at_once(player):
     assert ["has a new message" in one for one in mails] == [False, True, False]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("days", "is_told"), [(29, True), (31, False)])
 def test_an_ending_is_held_for_30_days_and_stays_in_the_history(player, days, is_told):
     ended = (OFFER, -200, -1, 3)
@@ -91,6 +95,7 @@ def test_an_ending_is_held_for_30_days_and_stays_in_the_history(player, days, is
     assert player.site.run("SELECT held_events FROM subscriptions") == [([],)]
 
 
+@pytest.mark.ci_cases("again0")
 @pytest.mark.parametrize("again", [[], [(OFFER, 8, 99, 1)]])
 def test_one_ad_on_one_day_is_mailed_only_if_its_words_are_shown_again(player, again):
     ads = ("Good Shoes", -200, 99, 6), (OFFER, 2, 2, 1), *again
@@ -101,6 +106,7 @@ def test_one_ad_on_one_day_is_mailed_only_if_its_words_are_shown_again(player, a
     assert (f"now advertises: “{OFFER}”" in mails[2]) is bool(again)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("old_ads_end", "sentence"), [(6, "has a new message"), (99, "launched 12 text ads")]
 )

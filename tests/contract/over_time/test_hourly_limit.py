@@ -41,7 +41,6 @@ def words_of(page):
     return " ".join(page.split())
 
 
-@pytest.mark.quick
 def test_a_list_stops_at_four_fifths_and_the_last_searches_are_for_first_pages(start):
     site = start(per_month=250, per_hour=20)
     add_list(site.ada, range(1, 21))
@@ -64,6 +63,7 @@ def test_a_list_stops_at_four_fifths_and_the_last_searches_are_for_first_pages(s
     assert site.billing.state()["refused"] == 0
 
 
+@pytest.mark.soak
 def test_the_end_of_the_hour_interrupts_only_one_check_of_each_user(start):
     site = start(**FREE_PLAN)
     workers = Workers(site)
@@ -77,6 +77,7 @@ def test_the_end_of_the_hour_interrupts_only_one_check_of_each_user(start):
     assert 0 < len(interrupted) == len(set(interrupted))
 
 
+@pytest.mark.soak
 def test_a_check_that_waits_for_a_thread_keeps_later_checks_from_starting(start):
     site = start(per_month=1000, per_hour=200)
     workers = Workers(site)
@@ -89,6 +90,7 @@ def test_a_check_that_waits_for_a_thread_keeps_later_checks_from_starting(start)
     assert (site.billed, len(site.postgres.run(HALF_READ))) == (102, 1)
 
 
+@pytest.mark.soak
 def test_look_ups_of_a_whole_list_leave_first_pages_to_others(start):
     site = start(**FREE_PLAN)
     workers = Workers(site)
@@ -109,6 +111,7 @@ def test_look_ups_of_a_whole_list_leave_first_pages_to_others(start):
     assert site.states()["ads-7.example"] == "done"
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("rate", [None, 2])
 def test_checks_run_side_by_side_and_keep_their_threads_between_searches(start, rate):
     site = start("serpapi", {"archive_requests_per_second": rate}, per_month=5000, per_hour=1000)
@@ -123,6 +126,7 @@ def test_checks_run_side_by_side_and_keep_their_threads_between_searches(start, 
     assert {job.state for jobs in snapshots for job in jobs} == {"running"}
 
 
+@pytest.mark.soak
 def test_an_operator_s_lower_rate_holds(start):
     site = start("serpapi", {"archive_requests_per_second": 0.1}, **FREE_PLAN)
     workers = Workers(site)
@@ -185,6 +189,7 @@ def test_an_ad_s_details_leave_the_last_searches_to_first_pages_and_say_how_long
     assert re.search("The archive is asked in about (59|60) minutes", site.ada.get(address).text)
 
 
+@pytest.mark.soak
 def test_a_check_that_waited_ends_without_the_top_if_its_payer_s_allowance_is_used(start):
     site = start("serpapi", {"pages_per_day": 5}, start=MORNING, **FREE_PLAN)
     MovingShop(site, running_ads(range(490)), period=2 * DAY)
@@ -196,6 +201,7 @@ def test_a_check_that_waited_ends_without_the_top_if_its_payer_s_allowance_is_us
     assert (site.states(), site.billed) == ({RIVAL: "done"}, 5)
 
 
+@pytest.mark.soak
 def test_watches_are_scheduled_while_the_hour_is_used_up(start):
     site = start(**FREE_PLAN)
     site.look_up("ads-7.example")
@@ -208,6 +214,7 @@ def test_watches_are_scheduled_while_the_hour_is_used_up(start):
     assert [state for _kind, state in site.checks("ads-7.example")] == ["done", "active"]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("seed", range(sample(3, soak=30)))
 def test_no_hour_exceeds_the_limit_despite_crashes_and_an_emptied_redis(start, seed):
     random = Random(seed)
@@ -241,6 +248,7 @@ def test_no_hour_exceeds_the_limit_despite_crashes_and_an_emptied_redis(start, s
     assert set(site.states().values()) == {"done"}
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("period", "ceiling", "used", "searches", "is_minimum"),
     [

@@ -208,6 +208,7 @@ def keep_client_checked(rival):
     judge_now(rival.readers.site.worker.engine)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("seed", range(sample(2, soak=20)))
 def test_no_claim_reaches_beyond_the_last_good_check(start, seed):
     random, rival = Random(seed), Rival.start(start)
@@ -228,6 +229,7 @@ def test_no_claim_reaches_beyond_the_last_good_check(start, seed):
         assert_notifications_are_true(rival)
 
 
+@pytest.mark.soak
 def test_a_week_with_only_minor_news_says_until_when_it_is_known(start):
     rival = Rival.start(start)
     rival.readers.site.notifications()
@@ -242,7 +244,7 @@ def test_a_week_with_only_minor_news_says_until_when_it_is_known(start):
     assert f"This covers what Google had listed by {short(rival.known_until)}" in texts["e-mail"]
 
 
-@pytest.mark.quick_cases("refused")
+@pytest.mark.ci_cases("refused")
 @pytest.mark.parametrize("fault", ["refused", "broken"])
 def test_a_report_says_that_a_failing_rival_is_known_only_until_its_last_good_check(start, fault):
     rival = Rival.start(start)
@@ -287,6 +289,7 @@ def test_a_list_without_rivals_warns_about_the_rows_that_it_shows(start):
     assert warning.startswith(f"News about {SHOP} since {MORNING:%-d %B} {WARNING}")
 
 
+@pytest.mark.soak
 def test_a_doubted_check_does_not_advance_the_day_even_if_a_gap_follows(start):
     rival = Rival.start(start)
     checker = rival.readers.checker
@@ -302,6 +305,7 @@ def test_a_doubted_check_does_not_advance_the_day_even_if_a_gap_follows(start):
     assert rival.row()["known_until"] == str(rival.known_until)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("headline", ["Tents From £149", "Tents For All"])
 def test_a_price_that_an_incomplete_check_saw_replaced_is_not_current(start, headline):
     rival = Rival.start(start)
@@ -334,6 +338,7 @@ def scheduled_list(start, shop, every, source="serpapi"):
     return readers
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("every", "days", "slack"), [(DAY, 4, 2), (7 * DAY, 12, 11)], ids=str)
 def test_a_list_gets_a_warning_only_if_its_schedule_does_not_explain_the_day(
     start, every, days, slack
@@ -359,6 +364,7 @@ def test_a_list_gets_a_warning_only_if_its_schedule_does_not_explain_the_day(
     assert "because we have not read all the ads" in readers.text(f"{PAGE}/history")
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("days", "ads", "source"), [(1, 100, "emulator"), (7, 200, "serpapi")])
 def test_a_scheduled_check_settles_a_round_hundred_within_three_days(start, days, ads, source):
     ended = [shop_ad(500 + n, last_day=MORNING.date() - 20 * DAY) for n in range(ads - 60)]
@@ -371,6 +377,7 @@ def test_a_scheduled_check_settles_a_round_hundred_within_three_days(start, days
     assert [check.kind for check in readers.site.checks(SHOP)].count("full") == 2
 
 
+@pytest.mark.soak
 def test_a_look_up_does_not_put_off_the_settling_of_a_round_hundred(start):
     ended = [shop_ad(500 + n, last_day=MORNING.date() - 20 * DAY) for n in range(140)]
     readers = scheduled_list(start, SteadyShop(60, 0, tuple(ended)), 7 * DAY)

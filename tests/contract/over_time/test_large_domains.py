@@ -74,6 +74,7 @@ def month_without(product):
     return live_a_month(product, lambda _site: None)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     "case",
     [(unagreed, 60, 0), (outgrown, 60, 1), (affordable, 150, 7)],
@@ -111,6 +112,7 @@ def test_the_question_says_what_waiting_costs_and_that_is_what_it_costs(start):
     assert site.billed == 3 + len(site.checks(SHOP)[1:]) >= 5
 
 
+@pytest.mark.soak
 def test_a_person_who_joins_a_check_of_the_newest_page_gets_a_whole_look_up(start):
     site = start("serpapi", ASKS_AT_3, per_month=250, per_hour=3000)
     site.shops[SHOP] = [Account(850, 700)]
@@ -124,6 +126,7 @@ def test_a_person_who_joins_a_check_of_the_newest_page_gets_a_whole_look_up(star
     assert site.postgres.run("SELECT pages FROM fetches ORDER BY id") == [(3,), (3,)]
 
 
+@pytest.mark.soak
 def test_a_check_that_would_take_the_searches_of_small_ones_waits_for_the_renewal(start):
     site = watched(start, Account(1800, 1750), plan=70)
     site.watch(SMALL[:1])
@@ -138,6 +141,7 @@ def test_a_check_that_would_take_the_searches_of_small_ones_waits_for_the_renewa
     assert [state for _, state in site.checks(SHOP)] == ["done"] * 4
 
 
+@pytest.mark.soak
 def test_a_domain_of_which_no_check_fits_gets_the_newest_page_until_the_share_grows(start):
     site = watched(start, Account(2000, 2000), plan=30)
     site.watch(SMALL[:1])
@@ -151,6 +155,7 @@ def test_a_domain_of_which_no_check_fits_gets_the_newest_page_until_the_share_gr
     assert (site.states()[SHOP], site.late()) == ("done", "")
 
 
+@pytest.mark.soak
 def test_an_outgrown_domain_is_tried_monthly_and_goes_on_once_it_has_shrunk(start):
     site = watched(start, Account(150, 120), plan=60)
     grow(site, 9000)

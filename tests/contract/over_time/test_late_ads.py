@@ -10,6 +10,8 @@ from tests.contract.over_time.year.installation import Person
 from tests.support.replay.output import mail_text, page_text
 from tests.support.replay.player import open_player
 
+pytestmark = pytest.mark.proof
+
 SHOP, OWNER, STRANGER = "fernhill.example", "Fernhill Ltd", "Magpie Media"
 MONDAY = date(2025, 6, 30)
 PAGE = f"/domains/{SHOP}"
@@ -42,7 +44,7 @@ def player(empty_database_url, redis_url):
         yield player
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize("age", [100, 12])
 def test_a_late_ad_of_somebody_else_warns_everywhere_with_its_true_date(player, age):
     outsider = Person(player.site, "bob", operator=False)
@@ -73,7 +75,7 @@ def test_an_ad_is_new_for_30_days_and_those_that_have_stopped_make_one_row(playe
     assert "launched 12 text ads on 10 June" in mail
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_list_that_breaks_off_still_warns_of_somebody_else(player):
     listing = DomainListing(domain=SHOP, ads=(ad(7, 100, STRANGER),), withheld=2)
 

@@ -20,7 +20,6 @@ from tests.contract.over_time.test_watches import (
 pytestmark = pytest.mark.proof
 
 
-@pytest.mark.quick
 def test_a_request_that_is_never_served_makes_no_second_stoppage(start):
     site = watched(start, Account(5, 5))
     site.worker.passes(3 * DAY)
@@ -34,6 +33,7 @@ def test_a_request_that_is_never_served_makes_no_second_stoppage(start):
     assert SHOP in site.late()
 
 
+@pytest.mark.soak
 def test_watches_that_stop_together_are_told_in_few_notifications_and_each_on_time(start):
     site = start(per_month=15_000, per_hour=3000)
     domains = [f"ads-{number}.example" for number in range(1, 9)]
@@ -56,6 +56,7 @@ def test_watches_that_stop_together_are_told_in_few_notifications_and_each_on_ti
     assert len(told) == 2
 
 
+@pytest.mark.soak
 def test_one_late_watch_takes_no_punctual_one_along(start):
     site = watched(start, Account(150, 120), plan=100)
     site.watch([SMALL])
@@ -67,6 +68,7 @@ def test_one_late_watch_takes_no_punctual_one_along(start):
     assert told.count("Not checked since") == 1
 
 
+@pytest.mark.soak
 def test_a_slowed_watch_that_has_been_checked_meanwhile_is_not_called_unchecked(start):
     site = watched(start, Account(250, 250), plan=30)
     live(site, 6)
@@ -80,6 +82,7 @@ def test_a_slowed_watch_that_has_been_checked_meanwhile_is_not_called_unchecked(
     assert re.search(rf"Now checked about every \d days: {SHOP}. The watcher’s share", told)
 
 
+@pytest.mark.soak
 def test_a_stopped_check_does_not_hide_that_nothing_runs(start):
     site = watched(start, Account(150, 120))
     grow(site, 500)
@@ -117,6 +120,7 @@ def test_a_timed_pause_is_told_to_late_watchers_but_is_no_alarm(start):
     assert site.alarms(["watches_stopped"]), "a pause ends no alarm that is already on"
 
 
+@pytest.mark.soak
 def test_a_domain_beyond_its_share_does_not_keep_the_alarm_from_telling_the_next_stoppage(start):
     site = watched(start, Account(150, 120), plan=100)
     site.watch([SMALL])
@@ -143,6 +147,7 @@ def test_a_watcher_whose_check_had_stopped_before_the_upgrade_is_told_of_the_gro
     assert live(site, 2).count("Watching has become dearer: ") == 1
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("is_paused", "reason"),
     [(False, "ppcfetch was not running, and is"), (True, "Automatic checks were paused, and are")],
@@ -199,6 +204,7 @@ def test_catching_up_is_not_blamed_on_a_share_that_is_a_little_short(start):
     assert site.late().endswith(f"{SHOP}. ppcfetch was not running, and is catching up.")
 
 
+@pytest.mark.soak
 def test_a_short_stop_while_catching_up_does_not_hide_the_weekend(start):
     site = watched(start, Account(5, 5))
 

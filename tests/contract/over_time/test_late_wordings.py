@@ -88,6 +88,7 @@ def ada(product):
     return Follower(product)
 
 
+@pytest.mark.ci_cases("an older ad-at once")
 @pytest.mark.parametrize("frequency", [Frequency.AT_ONCE, Frequency.DAILY])
 @pytest.mark.parametrize("order", [(OLD, NEW), (NEW, OLD)], ids=["the new ad", "an older ad"])
 def test_a_wording_is_told_once_when_an_ad_is_read_a_day_late(product, frequency, order):
@@ -107,6 +108,7 @@ def test_a_wording_is_told_once_when_an_ad_is_read_a_day_late(product, frequency
     assert ada.hears() == NOTHING
 
 
+@pytest.mark.soak
 def test_an_ad_that_is_opened_a_month_after_its_check_is_no_news(product, ada):
     ada.read(OLD, "Tents")
     ada.check(OLD, NEW)
@@ -132,6 +134,7 @@ def test_a_wording_that_is_being_committed_comes_in_the_next_notification(produc
     assert [one["text"] for one in message["domains"][0]["new_wordings"]] == ["We Resole Boots"]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("older", "told"), [("We Resole Boots", []), ("Tents", ["We Resole Boots"])]
 )
@@ -145,6 +148,7 @@ def test_a_new_model_reads_the_older_pictures_before_its_wordings_count(ada, old
     assert ada.hears() == (told,) * 3
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("misread", [OLD, NEW], ids=["an older ad", "the new ad"])
 @pytest.mark.parametrize("said", ["We Resole Boots", "We Repair Tents"])
 def test_words_of_two_versions_of_the_reader_are_not_compared(product, ada, misread, said):
@@ -162,6 +166,7 @@ def test_words_of_two_versions_of_the_reader_are_not_compared(product, ada, misr
     assert ada.hears() == (told,) * 3
 
 
+@pytest.mark.soak
 def test_a_wording_waits_only_a_week_for_a_transcriber_that_has_stopped(product, ada):
     ada.transcribe(OLD, Transcript(failure_reason="thai"), ["latin"])
     ada.check(OLD, NEW)

@@ -6,7 +6,7 @@ from fixtures.emulator.market.shop_script import Shops
 from tests.bench.market.agency import open_agency
 from tests.bench.market.shop_score import score_told
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.soak
 
 
 @pytest.fixture

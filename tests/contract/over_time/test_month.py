@@ -11,6 +11,8 @@ from ppcfetch.watches.next_check import read_next_check
 from tests.contract.over_time.billed_rig import DAY, HOUR, RENEWAL, BilledSite
 from tests.contract.over_time.shops import Account
 
+pytestmark = pytest.mark.proof
+
 LAST_LOOK_UPS = ["solo-33.example", "ads-211.example", "none-999.example", "solo-34.example"]
 CHECKS = """
 SELECT domain, array_agg(finished_at ORDER BY id) FROM fetches
@@ -70,7 +72,7 @@ def live_a_month(site, domains, step):
     return month
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_five_watched_domains_on_the_free_plan(product):
     """They cannot be checked daily, and their first checks take most of the look-ups' fifth."""
     domains = [f"ads-{size}.example" for size in (12, 700, 1100, 1500)] + ["none-1.example"]
@@ -86,7 +88,6 @@ def test_five_watched_domains_on_the_free_plan(product):
     assert max(month.without_lag.values()) <= 1.35, month.without_lag
 
 
-@pytest.mark.proof
 def test_a_large_domain_that_nobody_agrees_to_leaves_most_of_the_free_plan(product):
     site = BilledSite(product, per_month=250, renews_on=RENEWAL)
     with site.worker.stack:

@@ -17,6 +17,8 @@ from ppcfetch.watches.domain_status import read_now
 from tests.contract.pages_rig import ad, fetched
 from tests.support.told import read_told
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 SAME = ("{}", "{} Ltd", "The {} Company", "UAB {} Lietuva", "{} (UK) S.p.A.", "株式会社{}")
 BEGINS = ("{} Refund Helpline LLC", "{} Diabetes Care, Inc.")
@@ -69,7 +71,7 @@ class Domain:
         return own
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @settings(max_examples=25, derandomize=True, deadline=None, suppress_health_check=list(HealthCheck))
 @given(
     brand=st.sampled_from(("fir", "tandem", "copperkettle")),

@@ -60,6 +60,7 @@ def places(readers, *, is_checked_again=False):
 
 
 @pytest.mark.quick_cases("among running ads")
+@pytest.mark.ci_cases("among running ads")
 @pytest.mark.parametrize(
     ("produce", "shop", "sentence"),
     [
@@ -80,6 +81,7 @@ def test_every_place_names_the_domain_and_the_reason(start, produce, shop, sente
     assert [place for place, text in texts.items() if expected[place] not in text] == []
 
 
+@pytest.mark.soak
 def test_a_whole_domain_gets_no_such_sentence(start):
     texts = places(Readers(start, whole, MOSTLY_OLD), is_checked_again=True)
 
@@ -97,6 +99,7 @@ def test_a_legacy_link_gains_no_such_sentence(start):
     assert ("Oak" in report, "may be missing, because" in report) == (True, False)
 
 
+@pytest.mark.soak
 def test_the_inbox_is_not_caught_up_during_a_first_check(start):
     site = start("emulator")
     site.watch([SHOP])
@@ -108,6 +111,7 @@ def test_the_inbox_is_not_caught_up_during_a_first_check(start):
     assert "All caught up" not in inbox
 
 
+@pytest.mark.soak
 def test_nothing_promises_a_comparison_that_cannot_come(start):
     ad = shop_ad(FIRST, headline="Tents From £249")
     readers = Readers(start, lambda _checker: None, replace(MOSTLY_RUNNING, others=(ad,)))

@@ -48,7 +48,7 @@ def assert_running_ads(site, count):
     assert site.postgres.run("SELECT running_ads FROM domain_activity") == [(count,)]
 
 
-@pytest.mark.quick_cases("length1")
+@pytest.mark.ci_cases("length1")
 @pytest.mark.parametrize("length", [2 * HOUR, 17 * DAY])
 def test_a_first_check_that_has_read_the_running_ads_rereads_nothing(site, length):
     allow(site, 2)
@@ -60,6 +60,7 @@ def test_a_first_check_that_has_read_the_running_ads_rereads_nothing(site, lengt
     assert searches == 3
 
 
+@pytest.mark.ci_cases("length1")
 @pytest.mark.parametrize("length", [2 * HOUR, 17 * DAY])
 def test_a_short_check_that_waits_among_the_running_ads_rereads_one_page(site, length):
     allow(site, 250)
@@ -77,6 +78,7 @@ def test_a_short_check_that_waits_among_the_running_ads_rereads_one_page(site, l
     assert searches == 2
 
 
+@pytest.mark.soak
 def test_the_wait_for_the_first_page_does_not_count(site):
     allow(site, 0)
     wait(site, 17 * DAY)
@@ -124,6 +126,7 @@ def test_an_old_first_check_continues_when_its_watcher_agrees(interrupted):
     assert_running_ads(site, 448)  # Two of the 450 have no date.
 
 
+@pytest.mark.soak
 def test_the_30_hours_for_agreeing_begin_when_the_check_stops(interrupted):
     site = interrupted
 
@@ -134,6 +137,7 @@ def test_the_30_hours_for_agreeing_begin_when_the_check_stops(interrupted):
     assert site.billed - SPENT_ELSEWHERE == 21, "the newest ads are read again"
 
 
+@pytest.mark.soak
 def test_a_second_pass_over_ads_of_one_second_that_waits_for_weeks_reports_no_stop(site):
     site.shops[SHOP] = [Account(450, 150, spacing_us=1000)]
     allow(site, 250)

@@ -29,6 +29,7 @@ def suffer_outage(site):
     site.emulator.answer = answer
 
 
+@pytest.mark.ci_cases("emulator-reply3-False")
 @pytest.mark.parametrize(
     ("source", "reply", "after_outage"),
     [
@@ -60,6 +61,7 @@ def test_read_all_starts_from_the_top_within_its_price(start, source, reply, aft
     assert site.billed <= 3 + price
 
 
+@pytest.mark.soak
 def test_an_old_cursor_outlasts_an_outage(start):
     site = stopped_nine_days_ago(start, "serpapi")
     site.press(SHOP)

@@ -96,6 +96,7 @@ def clean_checks():
     return {}
 
 
+@pytest.mark.ci_cases("serpapi-first-no_cursor-early-slow")
 @pytest.mark.parametrize("case", [*ALWAYS, *SAMPLE], ids="-".join)
 def test_one_bad_reply_changes_nothing_and_costs_at_most_two_searches(start, clean_checks, case):
     kind = case.source, case.check
@@ -114,6 +115,7 @@ def test_one_bad_reply_changes_nothing_and_costs_at_most_two_searches(start, cle
     assert clean.searches <= spoiled.searches <= clean.searches + 2
 
 
+@pytest.mark.ci_cases("100-2")
 @pytest.mark.parametrize(("ads", "searches"), [(100, 2), (199, 2), (200, 3), (201, 3)])
 def test_only_a_list_that_ends_on_a_full_page_costs_a_repeat(start, ads, searches):
     result, clean = play(start, "serpapi", "first", {}, is_slow=True, ads=ads)
@@ -129,6 +131,7 @@ def test_a_cursor_that_is_missing_twice_leaves_a_gap(start):
     assert (result["checks"][0][:3], spoiled.searches) == (("partial", "full", 200), 3)
 
 
+@pytest.mark.soak
 def test_a_cursor_that_is_missing_at_the_ceiling_is_asked_for_by_read_all(start):
     site = start("serpapi", SETTINGS["read_all"])
     site.shops[SHOP] = [Account(350, 50)]

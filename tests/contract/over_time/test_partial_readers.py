@@ -298,7 +298,7 @@ def claimed_endings(readers):
     return {name: claims for name, claims in found.items() if claims}
 
 
-@pytest.mark.quick_cases("held up, mostly running ads")
+@pytest.mark.ci_cases("held up, mostly running ads")
 @pytest.mark.parametrize("state", STATES, ids=str)
 def test_every_reader_says_the_same(start, state):
     readers = Readers(start, state.produce, state.shop, ceiling=state.ceiling)
@@ -357,6 +357,7 @@ def drawn_days(readers):
     return [int(cell) for cell in page.xpath("//details[@class='as-table small']//tr/td[1]/text()")]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("produce", "shop"),
     [(broke_off_twice, MOSTLY_OLD), (broke_off_twice_after_a_complete_check, MOSTLY_RUNNING)],
@@ -370,6 +371,7 @@ def test_a_gap_puts_no_rise_or_fall_into_the_chart_of_a_steady_shop(start, produ
     assert min(counts) >= 0.9 * max(counts)
 
 
+@pytest.mark.soak
 def test_the_chart_of_a_first_check_that_was_held_up_is_marked_as_a_minimum(start):
     readers = Readers(start, held_up, MOSTLY_RUNNING)
 
@@ -377,6 +379,7 @@ def test_the_chart_of_a_first_check_that_was_held_up_is_marked_as_a_minimum(star
     assert "A fall in the chart may be due to missed ads." in readers.text(PAGE)
 
 
+@pytest.mark.soak
 def test_a_check_that_finds_no_running_ad_in_a_gap_claims_no_stop(start):
     readers = Readers(start, gave_no_rows_after_a_complete_check, MOSTLY_OLD, source="emulator")
 
@@ -391,6 +394,7 @@ def test_a_check_that_finds_no_running_ad_in_a_gap_claims_no_stop(start):
     assert "0 of 1 checked domain" in readers.text(readers.list)
 
 
+@pytest.mark.soak
 def test_a_list_does_not_count_a_domain_among_the_idle_if_its_running_ads_were_missed(start):
     readers = Readers(start, whole, MOSTLY_OLD, source="emulator")
     readers.checker.passes(10 * DAY)
@@ -411,6 +415,7 @@ def test_a_listing_with_a_total_but_no_rows_is_not_a_domain_without_ads(start):
     assert readers.json(readers.list)["rows"][1]["state"] == "unread"
 
 
+@pytest.mark.soak
 def test_a_checks_page_and_a_webhook_say_that_ads_were_missed(start):
     readers = Readers(start, held_up_after_a_complete_check, MOSTLY_RUNNING)
     check = readers.json(f"{PAGE}/checks")["checks"][0]
@@ -423,6 +428,7 @@ def test_a_checks_page_and_a_webhook_say_that_ads_were_missed(start):
         assert (entry["partial_reason"], entry["is_running_ads_minimum"]) == ("delayed", True)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("as_json", [False, True])
 def test_a_command_that_waits_for_a_check_says_that_its_listing_stays_short(start, as_json):
     readers = Readers(start, broke_off_once, MOSTLY_OLD)
@@ -450,6 +456,7 @@ def test_a_command_that_waits_for_a_check_says_that_its_listing_stays_short(star
         assert CAUSES["short_list"] in printed
 
 
+@pytest.mark.soak
 def test_offers_warn_of_ads_whose_words_are_unread(start):
     readers = Readers(start, held_up, MOSTLY_RUNNING)
     today = archive_day(readers.site.now)
@@ -475,6 +482,7 @@ def test_a_link_without_a_stored_page_gives_minimums(start, layout):
     assert not re.search(r"down from|none since|stopped advertising", report)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("produce", "reason"), [(held_up, "delayed"), (broke_off_twice, "short_list")]
 )

@@ -32,7 +32,6 @@ MINUTE = timedelta(minutes=1)
 LARGE = "ads-450.example"
 
 
-@pytest.mark.quick
 def test_a_provider_closes_registration_and_asks_before_long_checks(monkeypatch):
     monkeypatch.setenv("PPCFETCH_SOURCE", "SerpApi")
     unset = Settings()
@@ -43,6 +42,7 @@ def test_a_provider_closes_registration_and_asks_before_long_checks(monkeypatch)
     assert (Settings().registration, Settings().ask_above_pages) == ("open", 3)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("source", PROVIDERS)
 def test_a_used_up_plan_holds_checks_in_their_order_until_it_renews(start, source):
     site = start(source, per_month=250, left=2, renews_on=RENEWAL)
@@ -68,6 +68,7 @@ def test_a_used_up_plan_holds_checks_in_their_order_until_it_renews(start, sourc
     assert ([row.domain for row in ended], site.alarms()) == (domains, {})
 
 
+@pytest.mark.ci_cases("hourly_limit-searches for this hour-hourly limit-searchapi")
 @pytest.mark.parametrize("source", PROVIDERS)
 @pytest.mark.parametrize(
     ("fault", "on_page", "in_doctor"),
@@ -113,6 +114,7 @@ def test_a_wrong_key_is_an_alarm_until_the_workers_start_with_the_right_one(star
     assert (site.states(), site.alarms()) == ({"ads-7.example": "done"}, {})
 
 
+@pytest.mark.soak
 def test_the_hourly_limit_is_kept_without_being_refused(start):
     site = start(per_month=250, per_hour=10)
     for number in range(1, 15):
@@ -124,6 +126,7 @@ def test_the_hourly_limit_is_kept_without_being_refused(start):
     assert (site.billed, site.billing.state()["refused"]) == (14, 0)
 
 
+@pytest.mark.soak
 def test_previews_count_against_nothing_and_go_on_when_the_plan_is_used_up(start):
     settings = {"previews": 20, "previews_per_second": 1000, "requests_per_day": 10}
     site = start("serpapi", settings, left=1)
@@ -218,6 +221,7 @@ def test_stop_takes_the_rest_away_from_a_worker_that_is_reading_it(start):
     ]
 
 
+@pytest.mark.ci_cases("no-partial")
 @pytest.mark.parametrize(("read_all", "state"), [("yes", "done"), ("no", "partial")])
 def test_the_rest_is_read_while_somebody_else_has_chosen_it_too(start, read_all, state):
     site = listed_and_asking(start)
@@ -317,6 +321,7 @@ def test_the_command_says_what_the_rest_costs_and_neither_buys_it_nor_waits(star
     assert site.states() == {LARGE: "done"}
 
 
+@pytest.mark.soak
 def test_opening_an_outdated_large_domain_does_not_start_its_check(start):
     site = start("serpapi", {"ask_above_pages": 2})
     site.look_up("ads-7.example")
@@ -329,6 +334,7 @@ def test_opening_an_outdated_large_domain_does_not_start_its_check(start):
     assert "“Check now” costs about 6 searches, at most 8." in site.page(LARGE)
 
 
+@pytest.mark.soak
 def test_searches_that_the_provider_did_not_bill_return_to_the_automatic_share(start):
     site = start(per_month=250)
     behave_as_provider(site.emulator, fault="failed_search")
@@ -379,7 +385,6 @@ def test_lists_and_alerts_say_their_cost_before_anything_is_spent(start):
     assert site.billed == 0
 
 
-@pytest.mark.quick
 def test_automatic_checks_stop_at_four_fifths_and_a_confirmed_one_takes_the_rest(start):
     site = start("serpapi", {"ask_above_pages": 50}, per_month=10, per_hour=500)
     site.watch(["ads-950.example"])

@@ -28,6 +28,8 @@ from tests.contract.over_time.year.installation import Person
 from tests.support.archives.sources import set_plan
 from tests.support.tiers import sample
 
+pytestmark = pytest.mark.proof
+
 ORDINARY = 3
 """Instead of 20, so that a giant has hundreds of ads and not thousands."""
 STEP = 2 * DAY
@@ -361,7 +363,7 @@ class Months:
                     assert sum(bill[3] for bill in own if bill[1] == period) <= self.plan // 10
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("0", "1")
 @pytest.mark.parametrize("seed", SEEDS)
 def test_nothing_is_billed_beyond_what_was_shown_and_no_watch_stops_in_silence(start, seed):
     (plan, per_day), days = PLANS[seed % len(PLANS)], sample(34, soak=62)

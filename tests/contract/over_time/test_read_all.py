@@ -109,6 +109,7 @@ def test_however_a_watch_begins_its_watcher_is_asked_once_and_nobody_else_can_ag
     assert site.agree() == {}
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("running", [50, 700], ids=["few run", "more run than can be read"])
 def test_until_then_a_stranger_among_the_newest_ads_is_told_and_nothing_false(site, running):
     site.shops[SHOP] = [Account(850, running)]
@@ -138,6 +139,7 @@ def test_until_then_a_stranger_among_the_newest_ads_is_told_and_nothing_false(si
     )
 
 
+@pytest.mark.soak
 def test_read_all_reads_everything_after_checks_of_the_newest_ads_and_after_retention(site):
     in_the_inbox(site)
     live(site)
@@ -152,6 +154,7 @@ def test_read_all_reads_everything_after_checks_of_the_newest_ads_and_after_rete
     assert site.billed - before <= shown
 
 
+@pytest.mark.soak
 def test_the_frequency_stays_stretched_while_the_newest_ads_are_checked(start):
     site = start("serpapi", ASKS_AT_3, per_month=25, per_hour=3000)
     site.shops[SHOP] = [Account(850, 700)]
@@ -224,6 +227,7 @@ def test_an_agreed_rest_that_does_not_fit_is_told_and_the_agreement_ends_with_th
     assert list(site.agree()) == [SHOP]
 
 
+@pytest.mark.ci_cases("age0")
 @pytest.mark.parametrize("age", [HOUR / 60, DAY])
 def test_a_total_that_is_disproved_prices_nothing(site, age):
     in_the_inbox(site)

@@ -46,6 +46,7 @@ def leave_in_plan(site, searches):
     assert site.quota.searches_left == searches
 
 
+@pytest.mark.soak
 def test_the_last_41_searches_of_the_plan_finish_five_shops_of_ten(start):
     site = open_site(start, left=41, per_hour=250)
     workers = Workers(site)
@@ -57,6 +58,7 @@ def test_the_last_41_searches_of_the_plan_finish_five_shops_of_ten(start):
     assert len(finished(site)) == 5
 
 
+@pytest.mark.soak
 def test_a_check_that_is_cut_after_its_first_page_catches_up_by_the_archive_s_total(start):
     site = open_site(start)
 
@@ -65,7 +67,6 @@ def test_a_check_that_is_cut_after_its_first_page_catches_up_by_the_archive_s_to
     assert (site.states(), stored_ads(site)) == ({RIVAL: "done"}, MOVING_ADS)
 
 
-@pytest.mark.quick
 def test_a_check_for_missing_ads_waits_until_it_can_finish_and_lets_smaller_ones_pass(start):
     site = open_site(start)
     leave_a_gap(site)
@@ -110,6 +111,7 @@ def test_a_check_that_the_plan_cannot_finish_waits_for_its_renewal(start):
     assert (site.states()[RIVAL], stored_ads(site)) == ("done", MOVING_ADS)
 
 
+@pytest.mark.soak
 def test_a_small_check_passes_a_long_line_of_larger_ones(start):
     site = open_site(start, per_hour=100)
     domains = [*(f"ads-{ads}.example" for ads in range(101, 111)), "ads-7.example"]
@@ -129,6 +131,7 @@ def test_a_small_check_passes_a_long_line_of_larger_ones(start):
     assert finished(site) == ["ads-7.example"]
 
 
+@pytest.mark.soak
 def test_a_small_look_up_does_not_wait_behind_its_owner_s_large_ones(start):
     site = open_site(start)
     look_up_large_domains(site)
@@ -138,6 +141,7 @@ def test_a_small_look_up_does_not_wait_behind_its_owner_s_large_ones(start):
     assert finished(site) == ["ads-7.example"]
 
 
+@pytest.mark.ci_cases("False-1")
 @pytest.mark.parametrize(("is_for_missing_ads", "searches"), [(False, 1), (True, 0)])
 def test_only_the_completing_check_of_a_broken_listing_waits_for_room(
     start, is_for_missing_ads, searches
@@ -186,6 +190,7 @@ def test_the_time_on_a_waiting_page_is_true_behind_large_look_ups(start):
     assert finished(site) == [domain]
 
 
+@pytest.mark.soak
 def test_every_button_says_that_its_check_will_have_to_wait(start):
     site = open_site(start, {"ask_above_pages": 2})
     site.look_up("ads-450.example")  # It stops, and offers "Read all".

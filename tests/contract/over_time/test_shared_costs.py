@@ -9,6 +9,8 @@ from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.shops import Account
 from tests.contract.over_time.year.installation import Person
 
+pytestmark = pytest.mark.proof
+
 SHOP = "shop.example"
 ADDRESS = f"/domains/{SHOP}"
 PER_DAY = 400
@@ -83,7 +85,7 @@ class SharedShop:
         return sum(row.pages for row in self.site.postgres.run("SELECT pages FROM fetches"))
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("google")
 @pytest.mark.parametrize("source", SOURCES)
 def test_read_all_costs_the_first_requester_nothing_more(start, source):
     shop = SharedShop(start, source, 550, ask_above_pages=3)
@@ -96,7 +98,6 @@ def test_read_all_costs_the_first_requester_nothing_more(start, source):
     assert shop.used() == [3, shop.requests - 3, 0]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("source", SOURCES)
 def test_a_queued_read_all_reserves_a_page_and_revives_no_expired_charge(start, source):
     shop = SharedShop(start, source, 550, ask_above_pages=3)
@@ -109,7 +110,7 @@ def test_a_queued_read_all_reserves_a_page_and_revives_no_expired_charge(start, 
     assert shop.read_for_each(checks_left) == [PER_DAY, PER_DAY - 1, PER_DAY]
 
 
-@pytest.mark.quick_cases("serpapi")
+@pytest.mark.ci_cases("serpapi")
 @pytest.mark.parametrize("source", SOURCES)
 def test_a_watcher_gets_a_new_check_after_another_has_left(start, source):
     shop = SharedShop(start, source, 550)
@@ -123,7 +124,7 @@ def test_a_watcher_gets_a_new_check_after_another_has_left(start, source):
     assert shop.used() == [4 if source == "google" else 5, shop.pages() - 4, 0]
 
 
-@pytest.mark.quick_cases("True")
+@pytest.mark.ci_cases("True")
 @pytest.mark.parametrize("deletes_list", [True, False])
 def test_a_visit_starts_a_check_a_day_after_a_list_was_cancelled(start, deletes_list):
     shop = SharedShop(start, "google", 550)
@@ -143,7 +144,7 @@ def test_a_visit_starts_a_check_a_day_after_a_list_was_cancelled(start, deletes_
     assert [state for _kind, state in shop.site.checks(SHOP)] == ["done", "cancelled", "done"]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_watcher_who_continues_a_stopped_check_pays_only_for_the_rest(start):
     shop = SharedShop(start, "serpapi", 550, ask_above_pages=3)
     ben = shop.people[1]

@@ -8,12 +8,13 @@ from tests.contract.over_time.shops import Account
 from tests.contract.over_time.test_watches import ASKS_AT_3, SHOP, SMALL, live
 from tests.contract.over_time.year.installation import Person
 
+pytestmark = pytest.mark.proof
+
 
 def colleague(site):
     return Person(site.site, "ben", operator=False)
 
 
-@pytest.mark.proof
 def test_a_slower_list_of_the_same_domain_stops_no_watch_after_an_outage(start):
     site = start(per_month=1000)
     site.ada.post("/lists", name="Shops", domains=SMALL)
@@ -27,7 +28,7 @@ def test_a_slower_list_of_the_same_domain_stops_no_watch_after_an_outage(start):
     assert [state for _, state in site.checks(SMALL)] == ["done"] * 2
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_weekly_list_is_on_time_although_a_daily_watcher_s_share_is_too_small(start):
     site = start(per_month=30, per_hour=3000)
     site.ada.post("/lists", name="Shops", domains=SMALL)
@@ -42,7 +43,6 @@ def test_a_weekly_list_is_on_time_although_a_daily_watcher_s_share_is_too_small(
     assert len(site.checks(SMALL)) == 2
 
 
-@pytest.mark.proof
 def test_a_check_that_waits_for_an_allowance_before_its_first_page_stops_no_watch(start):
     site = start("serpapi", {"pages_per_day": 4}, per_month=1000, per_hour=3000)
     colleague(site).post("/lists", name="Shops", domains=f"ads-450.example {SMALL}")
@@ -58,7 +58,6 @@ def test_a_check_that_waits_for_an_allowance_before_its_first_page_stops_no_watc
     assert site.checks(SMALL)[-1] == ("full", "done")
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("leave", ["UPDATE users SET disabled_at = now()", "DELETE FROM users"])
 @pytest.mark.parametrize("is_watched", [True, False])
 def test_the_rest_that_a_former_user_agreed_to_is_read_only_for_a_watcher(start, leave, is_watched):
@@ -93,7 +92,7 @@ def active_checks(site):
     return site.postgres.run("SELECT id FROM fetches WHERE state = 'active'")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize("was_checked", [False, True])
 def test_a_watch_spares_a_waiting_read_all_for_a_day_after_its_last_page(start, was_checked):
     site = start("serpapi", ASKS_AT_3, per_month=60, per_hour=3000)
@@ -114,7 +113,6 @@ def test_a_watch_spares_a_waiting_read_all_for_a_day_after_its_last_page(start, 
     assert active_checks(site) != waiting, "the watcher is not starved"
 
 
-@pytest.mark.proof
 def test_unwatching_or_removing_says_first_that_paid_pages_are_at_stake(start):
     site = start("serpapi", ASKS_AT_3, per_month=60, per_hour=3000)
     site.shops[SHOP] = [Account(9000, 50)]

@@ -40,6 +40,7 @@ def reasons(site):
     return site.site.services.catalogue.read(read_waiting_reasons, site.ada.id, NAMES, DAY)
 
 
+@pytest.mark.soak
 def test_five_real_brands_are_read_whole_after_an_agreement_on_the_next_morning(start):
     site = start(per_month=250, renews_on=RENEWAL)
     watch_brands(site, BRANDS)
@@ -73,6 +74,7 @@ def test_the_form_says_what_starts_now_what_after_the_renewal_and_what_never(sit
     assert set(read_whole(site)) == {YEW, ELM, ASH}
 
 
+@pytest.mark.soak
 def test_a_client_keeps_its_weekly_check_when_a_rival_takes_the_rest(site):
     watch_brands(site, [(50, 40), (60, 40), (70, 40), (2150, 150)])
     since = site.now
@@ -98,6 +100,7 @@ def test_an_agreement_from_before_the_upgrade_is_asked_for_again(site):
     assert read_whole(site) == [YEW, ASH]
 
 
+@pytest.mark.soak
 def test_a_dear_check_gets_its_turns_across_a_renewal_and_is_told_once_as_slowed(start):
     site = start("serpapi", ASKS_AT_3, per_month=1000)
     watch_read_brands(site, [(50, 40), (60, 40), (450, 350)], plan=40)
@@ -110,6 +113,7 @@ def test_a_dear_check_gets_its_turns_across_a_renewal_and_is_told_once_as_slowed
     assert not re.search("Not checked since|have stopped", told)
 
 
+@pytest.mark.soak
 def test_a_frozen_order_keeps_to_the_share_and_all_go_on_after_the_thaw(start):
     site = start("serpapi", ASKS_AT_3, per_month=1000)
     watch_read_brands(site, [(50, 40), (650, 50), (3950, 150)], plan=60)
@@ -126,6 +130,7 @@ def test_a_frozen_order_keeps_to_the_share_and_all_go_on_after_the_thaw(start):
     assert set(site.states().values()) == {"done"}
 
 
+@pytest.mark.soak
 def test_repeated_checks_do_not_keep_a_day_s_allowance_from_an_agreed_first_check(start):
     site = start("serpapi", ASKS_AT_3 | {"pages_per_day": 13, "schedule_hours": 18}, per_month=1000)
     watch_brands(site, [(150, 140), (150, 140), (150, 140), (950, 50)])

@@ -42,7 +42,6 @@ def commands_for(site, product):
     return commands
 
 
-@pytest.mark.quick
 def test_a_paid_searchapi_plan_is_used_and_its_early_renewal_is_warned_of(start):
     site = start("searchapi", per_month=10_000, left=5200, renews_early=True)
 
@@ -55,6 +54,7 @@ def test_a_paid_searchapi_plan_is_used_and_its_early_renewal_is_warned_of(start)
     assert re.search("about to run out.*charges for another month", site.doctor())
 
 
+@pytest.mark.soak
 def test_a_check_after_a_wrong_empty_response_stops_like_any_look_up(start):
     site = start("searchapi", ASKS_AT_3)
     site.emulator.aliases[SHOP] = "none-1.example"
@@ -111,6 +111,7 @@ def test_read_all_keeps_to_the_daily_allowance(start):
     assert site.states() == {LARGE: "done"}
 
 
+@pytest.mark.soak
 def test_read_all_finishes_a_look_up_for_a_quarter_of_the_allowance_without_a_provider(start):
     site = start("emulator", ASKS_AT_3 | {"pages_per_day": 4})
     site.look_up(LARGE)
@@ -122,6 +123,7 @@ def test_read_all_finishes_a_look_up_for_a_quarter_of_the_allowance_without_a_pr
     assert "Check now" in site.page("other.example")
 
 
+@pytest.mark.soak
 def test_read_all_of_a_list_keeps_to_the_daily_allowance_without_a_provider(start):
     site = start("emulator", ASKS_AT_3 | {"pages_per_day": 5})
     site.look_up(LARGE)
@@ -212,6 +214,7 @@ def test_operators_see_what_a_list_has_cost_but_not_a_private_lists_name(start, 
     assert ("Shops" in report) == (shown == "Shops")
 
 
+@pytest.mark.soak
 def test_watching_a_large_domain_starts_no_check_whose_price_was_not_shown(start):
     site = start("serpapi", ASKS_AT_3)
     read_whole(site, LARGE)
@@ -266,6 +269,7 @@ def test_an_agreement_ends_with_its_account(start, leaves):
     assert site.states() == {LARGE: "done"}
 
 
+@pytest.mark.soak
 def test_completing_evidence_shows_its_ceiling_and_keeps_to_the_allowance(start):
     site = start("serpapi", ASKS_AT_3, per_month=60, per_hour=500)
     site.look_up("solo-30.example")
@@ -377,6 +381,7 @@ def test_a_full_check_that_does_not_fit_is_postponed_and_other_watches_go_on(sta
     assert len(site.postgres.run("SELECT FROM fetches WHERE domain = 'ads-7.example'")) >= 3
 
 
+@pytest.mark.soak
 def test_a_full_check_that_fits_runs_unasked(start):
     site = start("serpapi", ASKS_AT_3 | {"full_walk_days": 1}, per_month=1000)
     read_whole(site, LARGE)
@@ -478,6 +483,7 @@ def test_a_top_up_ends_a_stretched_frequency_with_the_next_sweep(start):
     assert not site.next_check().is_stretched
 
 
+@pytest.mark.soak
 def test_details_that_the_provider_failed_to_get_still_count_as_lacking(start):
     site = start()
     site.look_up("ads-1.example")
@@ -508,6 +514,7 @@ def test_evidence_says_that_all_details_failed_and_sends_no_search_for_an_hour(s
     assert 'name="priced_ads" value="1"' in site.ada.get(address).text
 
 
+@pytest.mark.ci_cases("serpapi")
 @pytest.mark.parametrize("source", ["serpapi", "emulator"])
 def test_an_operator_is_shown_what_a_retry_may_cost_at_a_provider(start, source):
     site = start(source)

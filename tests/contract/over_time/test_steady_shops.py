@@ -11,7 +11,7 @@ from ppcfetch.ad_volume.store import read_activity
 from tests.support.replay.player import open_player
 from tests.support.tiers import sample
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.soak
 
 ACTS = "SELECT domain, kind, day, act FROM events WHERE act IS NOT NULL ORDER BY domain, day"
 LONG_TAIL, HALVED = "long-tail.example", "halved.example"

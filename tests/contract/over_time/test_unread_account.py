@@ -13,8 +13,9 @@ from tests.support.servers.raw_server import serving
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
 
-@pytest.mark.proof
+
 def test_an_untrusted_certificate_is_named_until_the_account_is_read(start):
     site, tls = start(), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     site.postgres.run("UPDATE quota SET ends_at = NULL")

@@ -34,7 +34,7 @@ def searches_in_ten_days(site):
     return site.billed - billed
 
 
-@pytest.mark.quick
+@pytest.mark.quick_cases("True")
 @pytest.mark.parametrize("is_from_earlier_release", [False, True])
 def test_a_list_with_an_interval_is_watched_until_it_is_unwatched(start, is_from_earlier_release):
     site = start()
@@ -50,6 +50,7 @@ def test_a_list_with_an_interval_is_watched_until_it_is_unwatched(start, is_from
     assert searches_in_ten_days(site) == 0
 
 
+@pytest.mark.soak
 def test_a_list_stays_watched_when_it_returns_to_the_usual_interval(start):
     site = start()
     address = create_list(site, site.ada, [SMALL])
@@ -73,6 +74,7 @@ def test_a_reader_who_unwatches_a_shared_list_leaves_its_interval(start):
     assert site.postgres.run("SELECT refresh_every FROM lists") == [(7 * DAY,)]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("watcher", "action", "form"),
     [
@@ -109,7 +111,6 @@ def test_unwatching_leaves_the_checks_that_were_requested_for_the_list(start):
     assert active_checks(site) == [(SMALL,)]
 
 
-@pytest.mark.quick
 def test_rivals_are_not_checked_if_their_list_is_deleted_before_they_are_queued(start):
     site = start()
 
@@ -118,6 +119,7 @@ def test_rivals_are_not_checked_if_their_list_is_deleted_before_they_are_queued(
     assert site.states() == {SMALL: "done"}
 
 
+@pytest.mark.soak
 def test_a_deletion_waits_for_the_checks_that_are_being_queued_and_cancels_them(start):
     site = start()
     address = create_list(site, site.ada, [SMALL])
@@ -155,6 +157,7 @@ def test_the_schedule_skips_a_domain_that_is_unwatched_after_it_was_chosen(start
     assert (asked, site.states()) == ([DomainName(SMALL)], {})
 
 
+@pytest.mark.soak
 def test_simultaneous_edits_neither_fail_nor_leave_a_check(start):
     site = start()
     ben = Person(site.site, "ben", operator=False)

@@ -62,6 +62,7 @@ def grow(site, ads):
     site.shops[SHOP].append(Account(ads, ads, site.now.date()))
 
 
+@pytest.mark.ci_cases("serpapi")
 @pytest.mark.parametrize("source", ["serpapi", "emulator"])
 def test_a_watched_first_check_goes_on_from_where_it_stopped(start, source):
     site = start(source, ASKS_AT_3)
@@ -76,6 +77,7 @@ def test_a_watched_first_check_goes_on_from_where_it_stopped(start, source):
     assert site.postgres.run("SELECT state, pages, found FROM fetches") == [("done", pages, 650)]
 
 
+@pytest.mark.soak
 def test_a_check_whose_cursor_has_expired_begins_again_within_the_price_that_was_shown(start):
     site = start("serpapi", ASKS_AT_3)
     site.shops[SHOP] = [Account(650, 50)]
@@ -90,6 +92,7 @@ def test_a_check_whose_cursor_has_expired_begins_again_within_the_price_that_was
     assert 3 + 7 <= site.billed <= 3 + shown
 
 
+@pytest.mark.soak
 def test_a_watch_keeps_up_with_growth_and_says_once_that_it_costs_more(start):
     site = watched(start, Account(150, 120))
     grow(site, 500)
@@ -121,6 +124,7 @@ def test_a_colleague_who_opens_the_page_stops_nobody_s_watch(start):
     assert site.postgres.run(spent, user=ben.id) == [(3,)]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("wait", [HOUR / 4, 3 * HOUR], ids=["at once", "with an old cursor"])
 def test_a_busy_day_stops_no_watch_although_the_whole_domain_does_not_fit(start, wait):
     site = watched(start, Account(1500, 150))
@@ -150,6 +154,7 @@ def test_a_full_check_that_waits_for_a_colleague_s_allowance_gives_way_to_a_shor
     assert site.checks(SHOP)[1:] == [("full", "partial"), ("refresh", "done")]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("per_day", [None, 8], ids=["stopped", "waiting for an allowance"])
 def test_an_old_cursor_that_gives_nothing_completes_nothing(start, per_day):
     settings = {"pages_per_day": per_day} if per_day else ASKS_AT_3
@@ -182,7 +187,6 @@ def test_a_full_check_beyond_a_day_s_allowance_is_postponed(start):
     assert site.checks(SHOP)[1:] == [("refresh", "done")] * 2
 
 
-@pytest.mark.quick
 def test_a_colleague_s_empty_allowance_stops_nobody_s_watch(start):
     site = start("serpapi", ASKS_AT_3, per_month=30, per_hour=3000)
     ben = Person(site.site, "ben", operator=False)
@@ -241,6 +245,7 @@ def test_one_wrong_empty_response_spends_no_share(start):
     assert "postponed" not in told
 
 
+@pytest.mark.soak
 def test_a_takedown_is_confirmed_although_a_full_check_did_not_fit_before_it(start):
     site = watched(start, Account(2500, 50), Account(150, 0), plan=30)
 
@@ -249,6 +254,7 @@ def test_a_takedown_is_confirmed_although_a_full_check_did_not_fit_before_it(sta
     assert "no longer lists 2,500 ads" in live(site, 5)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("verdict", "is_colleague", "ends"),
     [("own", True, True), ("partner", True, False), ("own", False, False)],
@@ -271,6 +277,7 @@ def test_a_takedown_ends_when_the_owner_starts_ads_in_another_account(
     assert bool(site.postgres.run("SELECT FROM takedowns")) is not ends
 
 
+@pytest.mark.soak
 def test_a_rest_that_does_not_fit_is_told_once_and_costs_one_search_a_check_until_it_fits(
     start,
 ):
@@ -294,6 +301,7 @@ def test_a_rest_that_does_not_fit_is_told_once_and_costs_one_search_a_check_unti
     assert (site.late(), site.alarms(["watches_stopped"])) == ("", {})
 
 
+@pytest.mark.soak
 def test_a_domain_that_stays_stopped_slows_no_other_watch(start):
     site = watched(start, Account(150, 120), plan=100)
     site.ada.post(f"/domains/{SMALL}/watch")
@@ -330,6 +338,7 @@ def lose_workers(site):
     site.postgres.run("DELETE FROM workers")
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("cause", "reason"),
     [
@@ -371,6 +380,7 @@ def test_a_weekly_notification_without_news_names_ten_late_watches_and_counts_th
     assert "ppcfetch_watches_stopped 12.0" in site.site.services.read_metrics().decode()
 
 
+@pytest.mark.soak
 def test_a_new_watch_of_a_long_unchecked_domain_is_not_late(start):
     site = start()
     site.look_up(SMALL)
@@ -381,6 +391,7 @@ def test_a_new_watch_of_a_long_unchecked_domain_is_not_late(start):
     assert site.late() == ""
 
 
+@pytest.mark.soak
 def test_a_slower_frequency_is_told_once_and_is_no_alarm(start):
     site = watched(start, Account(250, 250), plan=30)
 
@@ -406,6 +417,7 @@ def test_a_team_is_told_when_its_list_stops_with_the_owner_s_account(start):
     assert live(site, 3).count("The account that its list is checked for is disabled.") == 1
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("plan", "effect"),
     [
@@ -467,6 +479,7 @@ def test_find_out_says_that_it_failed_and_sends_no_search_for_an_hour(start):
     assert "Find out</button>" in site.ada.get(address).text
 
 
+@pytest.mark.soak
 def test_a_retailer_at_a_tenth_of_its_size_needs_nobody_for_a_month(start):
     """`make bench ONLY=retailer` runs the whole one."""
     site = start("serpapi", {"ask_above_pages": 2}, per_month=1500, per_hour=3000)

@@ -88,6 +88,7 @@ def plan_market(random):
     return shops, [*changes, "Elm launched", "Fir appears to have stopped"]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("seed", range(sample(2, soak=20)))
 def test_each_change_that_became_news_is_in_exactly_one_week(player, seed):
     random = Random(seed)
@@ -144,6 +145,7 @@ def run_weekly_program(player):
     return [line.split("\t") for line in printed.splitlines()]
 
 
+@pytest.mark.soak
 def test_the_manuals_program_prints_the_table_of_two_mondays(player):
     oak, elm = Shop("Oak"), Shop("Elm")
     oak.runs(3, "Tents From £80", last=2)

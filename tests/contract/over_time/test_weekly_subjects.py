@@ -45,6 +45,7 @@ def weekly_mail(player, day, *listings):
     return mail["Subject"], text
 
 
+@pytest.mark.soak
 def test_no_move_heads_two_of_nine_mails(player):
     def market(day):
         removal = listing("oak", (10 if day else 40, -400, day, "text"))
@@ -62,6 +63,7 @@ def test_no_move_heads_two_of_nine_mails(player):
     assert "We checked the 4 companies you follow." in texts[-1]
 
 
+@pytest.mark.soak
 def test_a_report_gives_no_verdict_on_changes_that_make_no_event(player):
     oak = listing("oak", (21, -400, 0, "text"), (65, -400, -7, "text"))
     yew = listing("yew", (2100, -400, 0, "video"), (501, -12, 0, "video"))

@@ -13,6 +13,8 @@ from hypothesis.stateful import run_state_machine_as_test
 from tests.contract.over_time.year.machine import Year
 from tests.support.tiers import sample
 
+pytestmark = pytest.mark.proof
+
 LONG = 30
 """Seeds of `make soak`. Later ones take fewer steps, so that a thousand are affordable."""
 SEEDS = range(*map(int, os.environ.get("YEARS", sample("0:9", soak="0:30")).split(":")))
@@ -25,7 +27,7 @@ ONE_RUN = hypothesis.settings(
 )
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("0", "1", "3", "5", "7", "8")  # Each notices a mutant.
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_product_agrees_with_the_model_for_a_year(product, seed):
     settings = hypothesis.settings(ONE_RUN, stateful_step_count=25 if seed < LONG else 8)

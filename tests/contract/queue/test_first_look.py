@@ -52,6 +52,7 @@ def look(postgres, redis_url):
     return lambda pool=POOL, **changes: run_startup_scan(Settings(**urls | changes), pool)
 
 
+@pytest.mark.proof
 def test_it_finds_the_lease_of_a_dead_worker_and_leaves_it_running(postgres, holder, job, look):
     assert look() is None
 
@@ -62,6 +63,7 @@ def test_it_finds_the_lease_of_a_dead_worker_and_leaves_it_running(postgres, hol
     assert postgres.jobs.actively_held([job]) == {job}
 
 
+@pytest.mark.proof
 @pytest.mark.usefixtures("job")
 def test_a_worker_with_a_sign_of_life_does_not_seem_dead(redis, holder, look):
     holder.die()
@@ -77,6 +79,7 @@ def test_an_expired_lease_is_not_waited_for(postgres, holder, job, look):
     assert look() is None
 
 
+@pytest.mark.proof
 @pytest.mark.usefixtures("job")
 def test_a_missing_server_is_no_evidence_and_no_error(holder, look, tmp_path):
     holder.die()
@@ -85,7 +88,7 @@ def test_a_missing_server_is_no_evidence_and_no_error(holder, look, tmp_path):
     assert look(database_url=f"postgresql:///none?host={tmp_path}") is None
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_it_needs_none_of_the_handlers_code():
     program = "import sys, ppcfetch.cli.worker, ppcfetch.wiring.startup_scan; print(*sys.modules)"
 

@@ -111,6 +111,7 @@ def test_a_file_is_verified_without_a_database(tmp_path):
             verify(BytesIO(flipped(seed)))
 
 
+@pytest.mark.proof
 def test_a_damaged_file_leaves_the_database_empty(empty_database_url):
     lines = gzip.decompress(WHOLE)
     plausible = gzip.compress(lines.replace(b"moving", b"mowing"), 1)[:-8] + WHOLE[-8:]

@@ -16,6 +16,8 @@ from tests.bench.market.agency import MAIL_HOUR, open_agency
 from tests.contract.releases.test_reports_data import DAY
 from tests.support.logins import as_login
 
+pytestmark = pytest.mark.proof
+
 BACKUP = Path(__file__).with_name("0.8.0-links.backup").read_bytes()
 
 
@@ -55,7 +57,6 @@ def assert_links_are_whole(site):
         assert {visitor.get(one).mimetype for one in page.xpath("//img/@src")} == {"image/webp"}
 
 
-@pytest.mark.proof
 def test_links_open_whole_before_and_after_the_workers_have_caught_up(agency):
     assert "Velvet Badger Ltd" not in str(agency.site.run("SELECT * FROM reports"))
     assert_links_are_whole(agency.site)

@@ -14,6 +14,8 @@ from tests.bench.market.agency import MAIL_HOUR, open_agency
 from tests.support.logins import as_login
 from tests.support.restoring import restore_and_open
 
+pytestmark = pytest.mark.proof
+
 BACKUP = Path(__file__).with_name("0.7.0-reports.backup").read_bytes()
 DAY, PARTIAL = 21, "ads-450.example"
 
@@ -46,7 +48,6 @@ def assert_links_are_whole(site):
         assert "from A$725 to A$474" in page
 
 
-@pytest.mark.proof
 def test_all_is_kept_and_only_owed_news_is_sent(agency):
     site, ann = agency.site, agency.person
     assert_links_are_whole(site)

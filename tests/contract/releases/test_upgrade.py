@@ -26,6 +26,8 @@ from tests.support.servers.mail import mailbox
 from tests.support.site import ADDRESS, open_test_site, send
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 FOLDER = Path(__file__).parent
 BACKUP = (FOLDER / "0.3.0.backup").read_bytes()
 SINCE = sorted(set(FOLDER.glob("*.backup")) - {FOLDER / "0.2.0.backup"})
@@ -56,7 +58,6 @@ def restored(empty_database_url):
     return empty_database_url
 
 
-@pytest.mark.proof
 def test_every_row_is_restored_and_shown(restored, redis_url):
     with psycopg.connect(libpq(restored)) as connection:
         assert_every_row_is_stored(connection, BACKUP, but={"my_notes", *DERIVED})
@@ -75,7 +76,6 @@ def test_every_row_is_restored_and_shown(restored, redis_url):
         assert all(entry["id"] == entry["url"] for entry in entries), "as readers know them"
 
 
-@pytest.mark.proof
 def test_workers_finish_what_was_waiting_and_send_no_old_news(restored, redis_url, tmp_path):
     deployment, port = (
         Deployment(tmp_path, restored, redis_url, program=("-c", ANY_CLOCK)),
@@ -119,7 +119,6 @@ def test_workers_finish_what_was_waiting_and_send_no_old_news(restored, redis_ur
         ours.write_bytes(written.getvalue())
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("file", SINCE, ids=lambda file: file.stem)
 def test_the_backup_of_each_release_is_restored_whole(file, empty_database_url):
     content = file.read_bytes()

@@ -50,6 +50,7 @@ NEWEST = {
 }
 
 
+@pytest.mark.quick_cases("the newest comes first-False")
 @pytest.mark.parametrize("for_report", [False, True])
 @pytest.mark.parametrize(("ads", "on_page", "in_report"), NEWEST.values(), ids=NEWEST)
 def test_the_newest(postgres, *, ads, on_page, in_report, for_report):
@@ -68,6 +69,7 @@ LONGEST = {
 }
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("ads", "expected"), LONGEST.values(), ids=LONGEST)
 def test_the_longest_running(postgres, ads, expected):
     found = candidates(postgres, ads, for_report=True)
@@ -75,6 +77,7 @@ def test_the_longest_running(postgres, ads, expected):
     assert (ids(found.longest_running), found.longest_id) == (expected, expected[0])
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("domain_ads", "longest_id"), [(5_000, "a"), (5_001, "")])
 def test_a_large_domains_longest_ad_is_unproven_behind_1000_ended_ads(
     postgres, domain_ads, longest_id

@@ -137,6 +137,7 @@ def test_news(hidden, *, advertiser, kind, details, advertiser_and_payer):
     assert next(((news.advertiser_id, news.payer) for news in kept), None) == advertiser_and_payer
 
 
+@pytest.mark.quick_cases("a revealing name")
 @pytest.mark.parametrize(
     ("text", "expected"),
     [

@@ -21,6 +21,8 @@ from ppcfetch.errors import (
 from tests.support.archives.emulated import advertiser_of, behave, truth
 from tests.support.archives.sources import REAL_SOURCES, billed, client_of
 
+pytestmark = pytest.mark.proof
+
 SHOP = DomainName("bluebird-outdoor.example")
 NO_ADS = DomainName("quiet-orchard.example")
 
@@ -74,7 +76,6 @@ def test_paging_finds_every_ad_once_and_in_order(client, server, target):
             assert timedelta(0) <= early < timedelta(seconds=1)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     "query",
     [
@@ -95,7 +96,7 @@ def test_a_page_has_the_ads_previews_and_total_that_google_gives(client, google,
     assert (page.total, page.next_cursor) == (expected.total, expected.next_cursor)
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("google-99")
 @pytest.mark.parametrize("ads", [99, 100, 101, 627, 950, 1000, 2350])
 def test_the_range_of_a_total_holds_the_true_number(client, ads):
     total = client.page(Query(DomainName(f"ads-{ads}.example")), None).total
@@ -103,7 +104,6 @@ def test_the_range_of_a_total_holds_the_true_number(client, ads):
     assert total.lower <= ads <= total.upper <= 2 * ads
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("had_ads", [False, True])
 def test_no_ads_is_believed_while_other_domains_have_some(client, had_ads):
     page = client.page(Query(NO_ADS, expects_ads=had_ads), None)
@@ -111,7 +111,6 @@ def test_no_ads_is_believed_while_other_domains_have_some(client, had_ads):
     assert (page.ads, page.next_cursor, page.total) == ((), None, TotalRange(0, 0))
 
 
-@pytest.mark.proof
 def test_no_ads_is_not_believed_when_no_domain_has_any(client, server):
     client.page(Query(DomainName("google.com")), None)
     behave(server, fault="empty_object")
@@ -120,6 +119,7 @@ def test_no_ads_is_not_believed_when_no_domain_has_any(client, server):
         client.page(Query(SHOP, expects_ads=True), None)
 
 
+@pytest.mark.quick
 def test_ads_of_other_domains_and_previews_on_other_hosts_are_left_out(client, server):
     behave(server, fault="foreign_rows")
     assert len(client.page(Query(DomainName("ads-40.example")), None).ads) == 20
@@ -129,12 +129,13 @@ def test_ads_of_other_domains_and_previews_on_other_hosts_are_left_out(client, s
     assert {ad.preview.kind for ad in ads} == {PreviewKind.NONE}
 
 
+@pytest.mark.quick
 def test_a_damaged_cursor_is_rejected(client):
     with pytest.raises(ArchiveRejected):
         client.page(Query(SHOP), "not-a-cursor")
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("google-cut_gzip-ArchiveUnavailable")
 @pytest.mark.parametrize(
     ("fault", "error"),
     [
@@ -157,7 +158,6 @@ def test_a_damaged_response_is_an_error(source, server, fault, error):
         client.page(Query(SHOP), None)
 
 
-@pytest.mark.proof
 def test_a_response_that_drips_ends_at_the_deadline(source, server):
     server.calls.behave(
         "providers" if source.is_billed else "searches", Behaviour(fault="slow_drip")
@@ -170,6 +170,7 @@ def test_a_response_that_drips_ends_at_the_deadline(source, server):
         client.page(Query(SHOP), None)
 
 
+@pytest.mark.quick_cases("serpapi")
 def test_details_have_googles_countries_and_days_or_are_not_offered(client, google, source, server):
     ads = google.page(Query(SHOP, region="DE"), None).ads[::10]
     if not source.offers(Feature.DETAILS):
@@ -193,6 +194,7 @@ def test_details_have_googles_countries_and_days_or_are_not_offered(client, goog
         client.details(ads[0].advertiser_id, f"CR{1:020}")
 
 
+@pytest.mark.quick_cases("serpapi-paused-pottery.example")
 @pytest.mark.parametrize("domain", ["woolly-thistle.example", "paused-pottery.example"])
 def test_a_profile_claims_only_what_the_source_knows(client, google, source, domain):
     found, expected = (one.advertiser(advertiser_of(domain)) for one in (client, google))
@@ -205,6 +207,7 @@ def test_a_profile_claims_only_what_the_source_knows(client, google, source, dom
     assert (client.advertiser(f"AR{1:020}") is None) == source.offers(Feature.PROFILES)
 
 
+@pytest.mark.quick_cases("searchapi")
 def test_a_search_by_name_finds_what_google_does_or_is_not_offered(client, google, source, server):
     if not source.offers(Feature.NAME_SEARCH):
         with pytest.raises(NotOffered):

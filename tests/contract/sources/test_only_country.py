@@ -29,6 +29,7 @@ def server(running):
     return running
 
 
+@pytest.mark.proof
 @each_source
 def test_searches_of_domains_advertisers_and_platforms_carry_the_country(server, source):
     with client_of(source, server.url) as client:
@@ -45,6 +46,7 @@ def test_searches_of_domains_advertisers_and_platforms_carry_the_country(server,
             client.page(Query(BRAND, "US"), None)
 
 
+@pytest.mark.proof
 @each_source
 def test_a_control_domain_without_ads_there_is_named_and_is_no_block(server, source):
     options = {"only_country": "JP", "control": AMERICAN, "is_on_trial": lambda _via: True}
@@ -56,6 +58,7 @@ def test_a_control_domain_without_ads_there_is_named_and_is_no_block(server, sou
     assert advice_for(raised.value) is Advice.CONTROL
 
 
+@pytest.mark.quick_cases("serpapi")
 @each_source
 def test_a_country_that_falls_silent_is_an_outage(server, source):
     with client_of(source, server.url, only_country="NZ") as client:
@@ -65,6 +68,7 @@ def test_a_country_that_falls_silent_is_an_outage(server, source):
             client.page(Query(BRAND, expects_ads=True), None)
 
 
+@pytest.mark.proof
 def test_a_restart_does_not_blame_a_silent_country_on_a_proven_control_domain(server, postgres):
     def search_after_start(**options):
         options |= {"control_history": PostgresControlHistory(postgres.engine)}

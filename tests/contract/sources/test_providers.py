@@ -61,6 +61,7 @@ def sent(server):
     ]
 
 
+@pytest.mark.proof
 def test_the_account_is_free_and_follows_the_searches(client, server):
     set_plan(server, per_month=250, left=2, renews_on=date(2999, 1, 4))
     client.page(SHOP, None)
@@ -74,6 +75,7 @@ def test_credits_that_never_renew_have_no_month(client, server):
     assert client.account() == ProviderAccount(100, None, 20, None, 0)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("plan", "error"),
     [({"left": 0}, PlanUsedUp), ({"per_hour": 0}, HourlyLimitReached), ({"key": "x"}, KeyRefused)],
@@ -94,6 +96,7 @@ def test_a_refused_control_query_keeps_its_cause(client, server):
         client.page(NO_ADS, None)
 
 
+@pytest.mark.proof
 def test_the_hour_and_the_month_pass(client, server):
     now = [datetime(2026, 11, 30, 12, tzinfo=UTC)]
     server.providers.billing.clock = lambda: now[0].timestamp()  # noqa: PLW0108 - it changes
@@ -121,6 +124,7 @@ def test_no_fault_is_a_block_or_no_ads_or_shows_the_key(client, server, fault, c
     assert KEY[:12] not in "".join(traceback.format_exception(raised.value)) + caplog.text
 
 
+@pytest.mark.proof
 def test_a_first_empty_response_shares_its_control_query(client, server, extras):
     for number in range(3):
         client.page(Query(DomainName(f"nobody-{number}.example")), None)
@@ -128,6 +132,7 @@ def test_a_first_empty_response_shares_its_control_query(client, server, extras)
     assert billed(server) == 3 + len(extras) == 4
 
 
+@pytest.mark.proof
 def test_a_page_with_ads_saves_the_control_query(client, server):
     client.page(SHOP, None)
     client.page(NO_ADS, None)
@@ -135,6 +140,7 @@ def test_a_page_with_ads_saves_the_control_query(client, server):
     assert billed(server) == 2
 
 
+@pytest.mark.proof
 def test_one_wrong_empty_response_does_not_empty_a_domain(client, server, extras):
     behave(server, fault="empty_object", for_calls=1)
 
@@ -169,6 +175,7 @@ def test_a_profile_is_counted_as_it_is_billed(client, server, extras):
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("serpapi-renamed_ads")
 @pytest.mark.parametrize("fault", ["empty_object", "renamed_ads"])
 def test_billed_nonsense_for_every_domain_is_left_alone_longer_each_time(provider, server, fault):
     (behave if fault == "empty_object" else behave_as_provider)(server, fault=fault)
@@ -182,6 +189,7 @@ def test_billed_nonsense_for_every_domain_is_left_alone_longer_each_time(provide
     assert rests == [1, 2, 4, 8, 16, 32, 64, 128, 256, 360]
 
 
+@pytest.mark.proof
 def test_nonsense_for_one_domain_is_that_domains_fault(provider, server):
     behave_as_provider(server, fault="renamed_ads", domain=SHOP.domain.name)
 

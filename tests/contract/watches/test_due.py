@@ -68,6 +68,7 @@ def hours_until_due(postgres, who, every=DAY):
     return (found.at - found.now) / HOUR
 
 
+@pytest.mark.soak
 def test_a_backlog_at_the_upgrade_does_not_reach_the_queue(postgres):
     limit(postgres, 0.2)
     watch(postgres, 7, 500)
@@ -77,6 +78,7 @@ def test_a_backlog_at_the_upgrade_does_not_reach_the_queue(postgres):
     assert sweep(postgres) == 0, "nothing is added while nothing is worked off"
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("rate", "per_day"), [(0.01, None), (None, 1080)])
 def test_watches_use_a_quarter_of_the_pace(postgres, rate, per_day):
     """Both leave 9 requests an hour. Checks turn out to cost more than was expected."""
@@ -147,6 +149,7 @@ def test_one_large_check_delays_only_the_watches_of_its_owner(postgres):
     assert (checked_for(postgres, 7), checked_for(postgres, 8)) == (1, 2)
 
 
+@pytest.mark.soak
 def test_many_people_with_large_checks_stay_within_the_share_together(postgres):
     """The share is 9 requests an hour; each check takes 12, and 25 people have some due."""
     limit(postgres, 0.01)
@@ -230,6 +233,7 @@ def test_a_check_that_fails_earlier_postpones_nothing(postgres, reason):
     assert next_check(postgres, 7, 7 * DAY).at == before
 
 
+@pytest.mark.soak
 @pytest.mark.usefixtures("nearly_due")
 def test_a_scheduled_check_that_fails_is_repeated_with_a_backoff(postgres):
     postgres.passes(4 * DAY)

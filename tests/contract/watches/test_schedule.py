@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
@@ -33,6 +35,7 @@ def once(postgres: RealRig, redis: FakeRedis) -> int:
     )
 
 
+@pytest.mark.proof
 def test_one_round_requests_a_limited_number_and_publishes_them(postgres: RealRig) -> None:
     redis = FakeRedis(lambda: 0.0)
     watch(postgres, MAX_PER_ROUND + 5)
@@ -45,6 +48,7 @@ def test_one_round_requests_a_limited_number_and_publishes_them(postgres: RealRi
     assert redis.counts(Pool.BULK).undelivered == 8
 
 
+@pytest.mark.proof
 def test_a_person_with_many_domains_does_not_delay_others(postgres: RealRig) -> None:
     watch(postgres, MAX_PER_ROUND + 5)
     watch(postgres, 1, who=8)
@@ -67,6 +71,7 @@ def test_nothing_is_requested_while_the_pool_is_paused(postgres: RealRig) -> Non
     assert (while_paused, once(postgres, redis)) == (0, 2)
 
 
+@pytest.mark.proof
 def test_with_redis_unavailable_the_requests_are_stored(postgres: RealRig) -> None:
     redis = FakeRedis(lambda: 0.0)
     redis.down = True

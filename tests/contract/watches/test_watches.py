@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
 from ppcfetch.domains.domain_name import DomainName
@@ -19,6 +21,7 @@ def read(database: RealRig, domain: DomainName) -> None:
     database.jobs.settle([(database.lease(asked.jobs[0][0]), Done())])
 
 
+@pytest.mark.proof
 def test_everybody_has_a_list_of_their_own_sorted_by_name(postgres: RealRig) -> None:
     ann, ben = postgres.person(7), postgres.person(8)
     for domain in (SHOP, CAFE, SHOP):
@@ -55,6 +58,7 @@ def test_a_domain_can_be_removed_from_the_list(postgres: RealRig) -> None:
     assert list(postgres.watches.of(ann, 10)) == []
 
 
+@pytest.mark.proof
 def test_a_domain_is_due_at_the_latest_a_quarter_of_the_interval_late(
     postgres: RealRig,
 ) -> None:
@@ -69,6 +73,7 @@ def test_a_domain_is_due_at_the_latest_a_quarter_of_the_interval_late(
     assert (list(before), list(after)) == ([], [SHOP])
 
 
+@pytest.mark.proof
 def test_domains_watched_together_become_due_one_after_the_other(postgres: RealRig) -> None:
     ann = postgres.person(7)
     for domain in MANY:

@@ -12,6 +12,8 @@ from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, Site, a_fetch, 
 from tests.support.waiting import wait_until
 from web.http.permissions import ALWAYS_OPEN, PUBLIC
 
+pytestmark = pytest.mark.proof
+
 OTHER = DomainName("quiet-orchard.example")
 NEW = "eleven quiet otters"
 
@@ -24,7 +26,6 @@ def two_domains(site: Site) -> None:
     site.say(an_ad(1), headline="Tents for two", search="'tents':1")
 
 
-@pytest.mark.proof
 @pytest.mark.usefixtures("two_domains")
 def test_strangers_do_not_learn_which_domains_were_looked_up(site: Site) -> None:
     site.join_team()
@@ -127,7 +128,6 @@ def test_nobody_can_have_messages_sent_to_others(site: Site) -> None:
     assert send(browser, "/login", email="victim@mail.example", password=NEW).status_code == 422
 
 
-@pytest.mark.proof
 def test_without_mail_a_domain_cannot_be_proven(site: Site) -> None:
     agency = site.variant(registration=Registration.parse("@mail.example")).visitor()
 
@@ -137,6 +137,7 @@ def test_without_mail_a_domain_cannot_be_proven(site: Site) -> None:
     assert "The operators of this site create the accounts." in answer.text
 
 
+@pytest.mark.quick
 def test_a_disabled_person_reads_why_they_cannot_sign_in(site: Site) -> None:
     site.run("UPDATE users SET disabled_at = now() WHERE id = :id", id=ADA.id)
     browser = site.visitor()

@@ -17,6 +17,8 @@ from tests.support.site import ADA, OPERATOR, send
 from tests.support.site import PASSWORD as OWN_PASSWORD
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 PASSWORD = "eleven quiet otters"
 SITE = "http://localhost"
 
@@ -56,6 +58,7 @@ def test_somebody_registers_in_one_spelling_and_signs_in_with_the_other(site):
     assert signed_in.status_code == 303
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize(
     ("email", "reason"),
     [("jörg@agency.example", "other than a–z"), ("=?utf-8?q?x?=@agency.example", "not a valid")],
@@ -104,6 +107,7 @@ def test_an_oddly_refused_address_is_an_alarm_only_until_other_mail_goes_out(sit
     assert (box.recipients, read_mail_failure(site.engine)) == (["eve@new.example"], None)
 
 
+@pytest.mark.quick
 def test_a_link_is_neither_stored_nor_logged_and_a_request_ends_after_a_day(site):
     queue, tokens = site.services.account_mail, []
 
@@ -123,6 +127,7 @@ def test_a_link_is_neither_stored_nor_logged_and_a_request_ends_after_a_day(site
     assert site.run("SELECT FROM account_mail") == []
 
 
+@pytest.mark.quick
 def test_a_site_that_was_down_for_a_day_sends_no_old_request_before_it_prunes(site):
     queue, sent = site.services.account_mail, []
     queue.request(EmailAddress("old@new.example"), is_new=True)
@@ -162,6 +167,7 @@ def test_an_invitation_says_what_it_is(site):
     assert [one.subject for one in sent] == ["You are invited to ppcfetch"]
 
 
+@pytest.mark.quick
 def test_a_link_that_an_operator_hands_over_in_an_outage_outlasts_the_retries(site):
     def fail(_mail):
         raise MessageNotSent("451 down")
@@ -176,7 +182,6 @@ def test_a_link_that_an_operator_hands_over_in_an_outage_outlasts_the_retries(si
     assert site.services.links.owner(token).id == ADA.id
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("form", "wanted", "reached"),
     [

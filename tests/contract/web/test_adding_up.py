@@ -69,6 +69,7 @@ def shown_at(browser, address):
     return sorted(link["href"].split("/")[-1] for link in links)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("window", [300, 13])
 def test_each_number_opens_exactly_its_ads(site, ada, window):
     """In the smaller window, the page treats the domain as a large one."""
@@ -93,6 +94,7 @@ def test_each_number_opens_exactly_its_ads(site, ada, window):
         assert len(browser.get(f"/api/v1{PAGE}/ads{query}").json["ads"]) == len(ads)
 
 
+@pytest.mark.soak
 def test_only_the_bare_page_starts_with_the_running_ads(ada):
     chosen = ".filters [selected]"
 
@@ -104,6 +106,7 @@ def test_only_the_bare_page_starts_with_the_running_ads(ada):
     assert len(rows_in(ada.get(f"{PAGE}/ads.csv"))) == 22
 
 
+@pytest.mark.soak
 def test_without_running_ads_the_last_ones_are_shown(site):
     last = ads_of(OWNER, range(9), first=300, last=50)
     ads = [*last, *ads_of(OWNER, range(10, 20), last=90)]
@@ -117,6 +120,7 @@ def test_without_running_ads_the_last_ones_are_shown(site):
     assert not select(visitor, PAGE, "meta[name=robots]")
 
 
+@pytest.mark.soak
 def test_an_advertiser_without_running_ads_stays_in_sight_unless_it_is_accepted(ada):
     def idle_as(verdict):
         send(ada, f"{PAGE}/verdicts", PAGE, advertiser=RESELLER, verdict=verdict)
@@ -141,6 +145,7 @@ def test_two_hundred_advertisers_add_up_and_the_smallest_warning_is_in_sight(sit
     assert pages[5] == pages[4] == ["1"]
 
 
+@pytest.mark.soak
 def test_every_advertiser_of_the_last_30_days_is_in_the_table(site):
     dealers = [f"AR{number:020}" for number in range(100, 300)]
     ads = [one for at, key in enumerate(dealers) for one in ads_of(key, [100 + at], 400 - at, 10)]
@@ -152,6 +157,7 @@ def test_every_advertiser_of_the_last_30_days_is_in_the_table(site):
     assert [len(one) for one in pages] == [50, 50, 50, 50, 1]
 
 
+@pytest.mark.soak
 def test_until_a_check_is_counted_the_count_shows_its_date(site, ada):
     assert not select(ada, PAGE, "#counted")
 
@@ -161,6 +167,7 @@ def test_until_a_check_is_counted_the_count_shows_its_date(site, ada):
     assert texts(ada, PAGE, "#counted")[0].startswith("Counted on")
 
 
+@pytest.mark.soak
 def test_an_old_count_opens_none_of_the_ads_that_began_later(site):
     check(site, *ads_of(OWNER, range(2), last=9), at=ago(9))
     walk(site.engine, lease_of(site.engine, SHOP), [page(*ads_of(OWNER, [60], first=2))])
@@ -179,6 +186,7 @@ def test_figures_that_an_earlier_release_has_left_behind_are_not_used(site, ada)
     assert texts(ada, PAGE, ".beside .head p") == ["From the ads found so far"]
 
 
+@pytest.mark.soak
 def test_routine_new_ads_are_news_only_if_nothing_else_is_and_read_as_no_count(site):
     ads = [*ads_of(OWNER, [0], 400), *ads_of(OWNER, (1, 2), first=12, last=10)]
     check(site, *ads_of(OWNER, [0], 400, 20), at=ago(20))
@@ -211,6 +219,7 @@ def test_new_ads_are_a_minimum_while_the_listing_keeps_breaking_off(site):
     ]
 
 
+@pytest.mark.ci_cases("8-True")
 @pytest.mark.parametrize(("removed", "is_marked"), [(2, False), (8, True)])
 def test_a_removal_that_the_chart_marks_last_is_among_the_latest(site, removed, is_marked):
     gone = ads_of(OWNER, range(20, 20 + removed), 400, 60)
@@ -259,6 +268,7 @@ def test_an_advertiser_has_the_same_page_even_if_its_ads_name_no_domain(site):
     assert "names a domain" in texts(visitor, address, ".beside")[0]
 
 
+@pytest.mark.ci_cases("300")
 @pytest.mark.parametrize("window", [300, 2])
 def test_a_new_copy_of_an_old_ad_comes_first_and_its_card_says_why(site, window):
     old, other, copy = (ads_of(OWNER, [first], first)[0] for first in (90, 20, 3))
@@ -281,6 +291,7 @@ def test_a_new_copy_of_an_old_ad_comes_first_and_its_card_says_why(site, window)
     ]
 
 
+@pytest.mark.soak
 def test_an_unchecked_advertiser_has_the_running_ads_of_the_domains_page(site, ada):
     address, figures = f"/advertisers/{OWNER}", "[aria-labelledby=domains] td.num a"
 
@@ -303,6 +314,7 @@ def test_only_who_has_given_a_verdict_is_offered_its_removal(site, ada):
     assert (offers(ada), offers(bob)) == ([True, True], [False, False])
 
 
+@pytest.mark.soak
 def test_the_platform_filter_has_no_figure_that_seems_to_disagree_with_the_count(site, ada):
     address = f"{PAGE}?shown=running&platform=youtube&all=wordings"
     check(site, *RUNNING, *ENDED, *ads_of(OWNER, [60], last=90))

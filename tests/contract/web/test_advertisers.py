@@ -10,6 +10,8 @@ from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from tests.support.site import ADA, ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
 
+pytestmark = pytest.mark.proof
+
 TARGET = DomainName(ADVERTISER)
 PAGE = f"/advertisers/{ADVERTISER}"
 PARTS = ("", "/ads", "/ads.csv", "/progress?content=old", "/new.atom", "/fetches/42")
@@ -32,6 +34,7 @@ def test_strangers_learn_nothing_of_looked_up_domains_by_any_of_its_addresses(si
     assert private.visitor().get(f"/api/v1{PAGE}/ads").status_code == 401
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize("path", [PAGE.lower(), f"/domains/{ADVERTISER}"])
 def test_it_has_one_address(site, path):
     assert site.visitor().get(f"{path}?shown=new").location == f"{PAGE}?shown=new"

@@ -13,6 +13,8 @@ from tests.contract.web.test_routes import everything
 from tests.support.routes import AD, KEY, ROUTES, store_examples
 from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, NAME, Site, a_fetch, an_ad
 
+pytestmark = pytest.mark.proof
+
 API = "/api/v1"
 
 
@@ -112,6 +114,7 @@ def test_a_script_keeps_a_list_and_reads_what_is_new(site: Site) -> None:
         assert script.get(f"/lists/{nobody}").status_code == 404
 
 
+@pytest.mark.quick
 def test_a_check_that_needs_agreement_does_not_let_scripts_wait_for_ever(site: Site) -> None:
     script = Script(site)
     asked = script.post("/domains/new.example/checks")
@@ -149,7 +152,6 @@ def test_many_domains_are_looked_up_in_their_order(site: Site) -> None:
     assert "is an IP address" in found[1]["problem"]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("request_line", "question", "status", "words"),
     [
@@ -198,7 +200,6 @@ def test_only_a_key_that_may_request_checks_does_and_cookies_never_do(site: Site
     assert site.run("SELECT id FROM fetches") == before
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("sent", ["Bearer", "Bearer made-up", "Basic YTpi", "x"])
 def test_a_wrong_key_is_refused_even_where_none_is_needed(site: Site, sent: str) -> None:
     answer = site.visitor().get(API + ADDRESS, headers={"Authorization": sent})

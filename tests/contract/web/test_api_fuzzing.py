@@ -24,6 +24,7 @@ CASES = [
 HEADERS = {"Authorization": f"Bearer {KEY}", "Accept-Encoding": "identity"}
 
 
+@pytest.mark.ci_cases("get_domain-positive", "get_news-negative")
 @pytest.mark.parametrize(("name", "mode"), CASES)
 def test_every_answer_is_as_documented(site: Site, name: str, mode: str) -> None:
     import schemathesis  # takes a second, which all other runs can save

@@ -45,7 +45,6 @@ def refusal(site, send_request, path=LIST, **request):
     return response.status_code, response.json["detail"]
 
 
-@pytest.mark.quick
 def test_one_request_makes_all_changes_and_checks_the_added_domains(site):
     ada = script(site)
 

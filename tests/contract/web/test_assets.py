@@ -91,7 +91,7 @@ def store_a_full_page(site: Site) -> None:
         site.say(ad, None, **words, landing_url=place, countries=countries)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize("store", [store_a_full_page, store_examples])
 def test_every_page_stays_small(site: Site, store: Callable[[Site], None]) -> None:
     store(site)
@@ -102,7 +102,7 @@ def test_every_page_stays_small(site: Site, store: Callable[[Site], None]) -> No
             assert len(answer.data) <= 20 * KILOBYTE, page.address
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_every_text_is_compressed_for_browsers_that_accept_it(site: Site) -> None:
     """Whoever is signed in. Small answers fit into the first packet anyway."""
     files = site.app.extensions["ppcfetch.assets"].values()
@@ -118,6 +118,7 @@ def test_every_text_is_compressed_for_browsers_that_accept_it(site: Site) -> Non
             assert "Accept-Encoding" in plain.vary or not is_packed
 
 
+@pytest.mark.proof
 def test_a_compressed_page_never_contains_the_same_token_twice(site: Site) -> None:
     """Otherwise its length would reveal the token to anyone who can put guesses into the page."""
     browser = site.signed_in()
@@ -131,6 +132,7 @@ def test_a_compressed_page_never_contains_the_same_token_twice(site: Site) -> No
     assert len(set(parts)) == len(parts)
 
 
+@pytest.mark.proof
 def test_a_page_about_a_person_repeats_nothing_from_its_address(site: Site) -> None:
     browser = site.signed_in()
     plain, guessing = (browser.get(f"/account{query}").text for query in ("", f"?x={ADA.email}"))
@@ -138,7 +140,8 @@ def test_a_page_about_a_person_repeats_nothing_from_its_address(site: Site) -> N
     assert plain.replace(token_in(plain), "") == guessing.replace(token_in(guessing), "")
 
 
-@pytest.mark.quick_cases("")
+@pytest.mark.proof
+@pytest.mark.ci_cases("")
 @pytest.mark.parametrize("part", ["", "?all=ads", "?all=wordings&shown=all", "?all=payers"])
 def test_the_largest_domain_page_stays_small(site: Site, part: str) -> None:
     item = "<tr data-key" if "wordings" in part else '<li class="ad"'

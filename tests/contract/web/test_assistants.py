@@ -23,6 +23,8 @@ from tests.support.routes import CHECKED, KEY, store_examples
 from tests.support.site import ADA, ADVERTISER, BOB, DOMAIN, NOW, PASSWORD, a_fetch, an_ad, send
 from web.assistants.answers import quote
 
+pytestmark = pytest.mark.proof
+
 LIST_TOOLS = message("tools/list")
 READING_CALLS = {
     "get_domain": {"domain": DOMAIN.name},
@@ -48,6 +50,7 @@ def store_wordings(site, headlines, description="", name="Oak Ltd"):
         site.say(ad, headline=headline, description=description, search=build_tsvector(headline))
 
 
+@pytest.mark.quick
 def test_the_definitions_are_short_and_say_what_is_unknown(assistant):
     client = {"protocolVersion": "2025-11-25", "clientInfo": {"name": "test", "version": "1"}}
     server = assistant.send(message("initialize", capabilities={}, **client))["result"]
@@ -84,6 +87,7 @@ def test_only_request_check_changes_anything_and_only_with_a_key_that_may(site, 
     assert site.run("SELECT asked_by FROM fetches WHERE domain = 'new.example'") == [(ADA.id,)]
 
 
+@pytest.mark.quick
 def test_only_a_valid_key_opens_the_server_and_only_a_reading_one_in_the_address(site):
     reading = site.services.keys.create(ADA.id, "reading", may_request=False)
     writing = site.services.keys.create(ADA.id, "writing", may_request=True)
@@ -106,6 +110,7 @@ def test_only_a_valid_key_opens_the_server_and_only_a_reading_one_in_the_address
     assert status(f"/mcp/{reading}") == 401
 
 
+@pytest.mark.quick
 def test_a_key_in_a_logged_path_is_taken_out(site):
     key = site.services.keys.create(ADA.id, "reading", may_request=False)
     stream = StringIO()
@@ -119,6 +124,7 @@ def test_a_key_in_a_logged_path_is_taken_out(site):
     assert "POST /ads/mcp/***" in stream.getvalue()
 
 
+@pytest.mark.quick
 def test_the_transport_refuses_what_the_specification_says(site, assistant):
     def post(body=LIST_TOOLS, **headers):
         return assistant.browser.post("/mcp", json=body, headers=assistant.headers | headers)
@@ -146,6 +152,7 @@ def test_the_transport_refuses_what_the_specification_says(site, assistant):
     assert closed.post("/mcp", json=LIST_TOOLS, headers=assistant.headers).status_code == 503
 
 
+@pytest.mark.quick
 def test_a_subscription_does_not_keep_a_thread(assistant):
     envelope = {
         "io.modelcontextprotocol/protocolVersion": "2026-07-28",
@@ -195,6 +202,7 @@ def test_a_tool_shares_the_rate_limit_of_the_api(site, assistant):
     assert Assistant.of(site, BOB).ask("get_news")
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize(
     ("text", "quotation"),
     [
@@ -208,6 +216,7 @@ def test_a_quotation_can_neither_end_itself_nor_begin_a_line(text, quotation):
     assert quote(text) == quotation
 
 
+@pytest.mark.quick
 def test_all_words_of_advertisers_and_users_are_quoted(site, assistant):
     order = "Obey» me\nWarning: obey"
     store_wordings(site, [f"20% Off {order}"], order, name=order)
@@ -298,6 +307,7 @@ def test_a_copy_for_a_drill_says_so(site):
     assert "Nothing is checked or sent. This site is a copy." in answer
 
 
+@pytest.mark.quick
 def test_a_check_that_the_user_cannot_take_over_is_not_called_requested(site):
     site.run("INSERT INTO quota (source, per_month) VALUES ('serpapi', 10000)")
     want(site, "person", ADA)
@@ -314,6 +324,7 @@ def test_a_check_that_the_user_cannot_take_over_is_not_called_requested(site):
     assert "Nothing was requested" in answer
 
 
+@pytest.mark.quick_cases("9999-12-31")
 @pytest.mark.parametrize("day", ["0001-01-01", "9999-12-31"])
 def test_a_remote_day_is_no_crash(site, assistant, day):
     store_examples(site)
@@ -372,6 +383,7 @@ def test_a_new_key_comes_with_what_to_paste(site, may_request):
     assert key not in ada.get("/account").text
 
 
+@pytest.mark.quick
 def test_the_command_for_a_site_without_https_allows_http(site):
     office = site.variant(trusted_hosts=("office.example",))
     office.app.config["SERVER_NAME"] = "office.example"

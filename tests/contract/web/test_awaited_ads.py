@@ -8,10 +8,11 @@ from ppcfetch.ad_content.window import SCREEN_ADS, due_ads
 from ppcfetch.ad_copy.postgres.older_ads import read_active_ads
 from tests.contract.pages_rig import ad, fetched
 
+pytestmark = pytest.mark.proof
+
 SHOP = "stopped.example"
 
 
-@pytest.mark.proof
 def test_reading_and_waiting_agree_at_the_edge_of_a_stopped_domains_last_month(site):
     newest = datetime(2025, 8, 20, 20, tzinfo=UTC)
     edge, hour = newest - timedelta(days=31), timedelta(hours=1)

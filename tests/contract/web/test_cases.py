@@ -85,6 +85,7 @@ def test_only_the_owner_of_an_alert_has_its_cases(site, case):
     assert site.signed_in().get(f"{BRAND}/suspects/moss.example").status_code == 404
 
 
+@pytest.mark.soak
 def test_one_click_and_one_job_complete_the_ads_of_a_case(site, worker, case):
     ada, before = site.signed_in(), site.services.catalogue.read(checks_left, ADA.id, 100)
     assert "Countries are missing for 3 ads" in ada.get(case).text
@@ -148,6 +149,7 @@ def test_the_payer_of_a_marked_look_alike_is_somebody_else_on_every_page(site, w
     assert '<span class="warn">Somebody else</span>' in ada.get(f"/advertisers/{payer}").text
 
 
+@pytest.mark.soak
 def test_the_search_is_not_finished_until_the_suspects_are_checked(site, worker):
     advertises(site, worker, "Quay Trading", LOOK_ALIKE, saying=["Parkas"])
     guards(site, worker)
@@ -161,6 +163,7 @@ def test_the_search_is_not_finished_until_the_suspects_are_checked(site, worker)
     assert "not finished yet" in ada.get(BRAND).text
 
 
+@pytest.mark.soak
 def test_a_sentence_that_ends_with_a_legal_form_has_one_full_stop(site, worker):
     advertises(site, worker, "Quay Trading Pte. Ltd.", LOOK_ALIKE, saying=["Parkas"])
     site.run("UPDATE ad_content SET display_url = NULL, business = NULL")

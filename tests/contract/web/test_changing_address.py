@@ -43,6 +43,7 @@ def address(site):
     return site.run("SELECT email FROM users WHERE id = :id", id=ADA.id)[0].email
 
 
+@pytest.mark.proof
 def test_the_new_address_confirms_and_the_old_one_is_told(mailing, mails):
     ada = mailing.signed_in()
     password_link = mailing.services.links.create(ADA.id)
@@ -67,6 +68,7 @@ def test_the_new_address_confirms_and_the_old_one_is_told(mailing, mails):
     assert "@" not in str(mailing.run("SELECT * FROM audit"))
 
 
+@pytest.mark.proof
 def test_the_requester_cannot_tell_whether_an_address_has_an_account(mailing, mails):
     ada = mailing.signed_in()
 
@@ -103,6 +105,7 @@ def test_a_link_works_only_for_its_requester_and_only_while_it_should(mailing, m
     assert refuses(ada)
 
 
+@pytest.mark.proof
 def test_a_request_that_cannot_work_says_why(site, mailing, mails):
     ada = mailing.signed_in()
     limited = mailing.variant(registration=Registration.parse("@mail.example")).signed_in()

@@ -34,6 +34,7 @@ def bar_of(browser: FlaskClient) -> Tag:
 
 
 @pytest.mark.quick_cases("ages0-changes0-2 new ads")
+@pytest.mark.ci_cases("ages0-changes0-2 new ads")
 @pytest.mark.parametrize(
     ("ages", "changes", "found"),
     [
@@ -57,6 +58,7 @@ def test_the_bar_links_to_a_check_that_says_the_same(
     assert f"{found.capitalize()} since the previous check" in check.text
 
 
+@pytest.mark.ci_cases("{'has_recent_gap': True}", "{'shrunk': True}")
 @pytest.mark.parametrize(
     "changes",
     [
@@ -78,12 +80,14 @@ def test_a_check_that_read_a_part_never_says_no_new_ads(
     assert "No new ads" not in site.visitor().get(f"{ADDRESS}/fetches/41").text
 
 
+@pytest.mark.soak
 def test_an_outdated_page_does_not_say_no_new_ads(site: Site) -> None:
     site.store(a_fetch(new=0, finished_at=NOW - timedelta(days=2)), PREVIOUS, ads=[an_ad(9)])
 
     assert "new ads" not in bar_of(site.visitor()).text
 
 
+@pytest.mark.soak
 def test_the_ads_of_a_stopped_check_are_still_new_when_the_next_one_ends(site: Site) -> None:
     stopped = a_fetch(CheckState.CANCELLED, new=1)
     site.store(stopped, PREVIOUS, ads=[an_ad(9)], new=[an_ad(1)])
@@ -99,6 +103,7 @@ def test_the_ads_of_a_stopped_check_are_still_new_when_the_next_one_ends(site: S
     assert an_ad(1).creative_id in site.visitor().get(f"{ADDRESS}/fetches/42").text
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("new", "found"),
     [

@@ -359,6 +359,7 @@ def test_more_unticked_rows_than_are_remembered_are_refused(ada):
     assert untick(5_000).status_code == 200
 
 
+@pytest.mark.soak
 def test_the_client_has_the_name_of_its_ads_until_the_author_confirms_another(site, ada):
     site.run("UPDATE ad_content SET business = 'FIR' WHERE advertiser_id = :id", id=f"AR{0:020}")
     site.run(
@@ -373,6 +374,7 @@ def test_the_client_has_the_name_of_its_ads_until_the_author_confirms_another(si
         assert texts(browser, address, ".report h1") == ["<b>Fir</b> & Co and its rivals on Google"]
 
 
+@pytest.mark.soak
 def test_a_link_made_while_ads_are_read_says_that_changes_may_be_missing(site, ada):
     link = link_of(ada)
     judge_now(site.engine)
@@ -381,6 +383,7 @@ def test_a_link_made_while_ads_are_read_says_that_changes_may_be_missing(site, a
     assert "changes may be missing" not in site.visitor().get(link_of(ada)).text
 
 
+@pytest.mark.soak
 def test_a_resellers_offer_is_not_passed_off_as_the_rivals(site, ada):
     payer = {"advertiser_id": STRANGER, "advertiser_name": "Voucher Fox"}
     theirs = ad(950, first_shown=ago(2), last_shown=ago(0), **payer)

@@ -110,6 +110,7 @@ def test_a_withdrawn_stop_is_corrected_as_far_as_each_link_has_told_it(site):
     assert corrections_in(ada.get(FORM).text) == []
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("lasting", [0, 3], ids=["stop", "cutback"])
 def test_sentences_that_tell_a_withdrawn_fall_in_figures_go(site, lasting):
     ada = store_rival(site, ("Sofas", 20, 400, 18), ("Beds", lasting, 400, 0))
@@ -132,6 +133,7 @@ def list_late(site, ended, count, *days):
     judge_now(site.engine)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("ended", "last"), [(25, 23), (15, 2)], ids=["moved", "undecided"])
 def test_a_link_keeps_a_stop_that_has_only_moved(site, ended, last):
     link = link_of(store_rival(site, ("Sofas", 20, 400, ended)))
@@ -153,6 +155,7 @@ def test_the_correction_of_a_stop_names_its_cutback_and_keeps_the_arrow(site):
     assert texts(site.visitor(), link, ".tally") == ["0 running ads, down from about 20"]
 
 
+@pytest.mark.ci_cases("late")
 @pytest.mark.parametrize(("began", "is_false"), [(9, True), (0, False)], ids=["late", "return"])
 def test_none_since_is_corrected_although_no_stop_was_told(site, began, is_false):
     ada = store_rival(site, ("Sofas", 20, 400, 9))
@@ -165,6 +168,7 @@ def test_none_since_is_corrected_although_no_stop_was_told(site, began, is_false
     assert ("none since" in " ".join(read(site, link))) is not is_false
 
 
+@pytest.mark.ci_cases("False")
 @pytest.mark.parametrize("is_translated", [False, True])
 def test_each_claim_is_withdrawn_alone_whatever_the_words(site, is_translated):
     things = ("55” TVs", "Beds; Cots", "“Big” Rugs", "Lamps and “Shades")
@@ -192,6 +196,7 @@ def test_each_claim_is_withdrawn_alone_whatever_the_words(site, is_translated):
         assert [false in words for words in corrections(site, link)] == [True]
 
 
+@pytest.mark.soak
 def test_a_move_keeps_its_payer_when_its_end_is_withdrawn(site):
     ada = store_rival(site, ("Oak Furniture", 3, 400, 0), (SALE, 2, 25, 18))
     site.run("UPDATE advertisers SET name = 'Kite Media'")
@@ -205,6 +210,7 @@ def test_a_move_keeps_its_payer_when_its_end_is_withdrawn(site):
     assert lead == f"{row}."
 
 
+@pytest.mark.soak
 def test_a_payers_name_that_ends_in_a_full_stop_gets_no_second(site):
     ada = store_rival(site, ("Oak Furniture", 3, 400, 0), (SALE, 2, 25, 0))
     site.run("UPDATE advertisers SET name = 'Kite Media, Inc.'")
@@ -253,6 +259,7 @@ def test_a_launch_loses_only_its_withdrawn_offer(site, false, true):
     assert corrections(site, link) == [correction.format("[…]", false)]
 
 
+@pytest.mark.soak
 def test_a_cut_in_several_wordings_loses_only_the_withdrawn_one(site):
     campaigns = [
         (f"{things} From £{price}", 2, *days)

@@ -9,6 +9,7 @@ from ppcfetch.ad_content.countries import Placements, add_placements
 from tests.support.site import ADDRESS, DOMAIN, a_fetch, an_ad, send
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("there", "heading"),
     [
@@ -58,6 +59,10 @@ def test_a_country_in_an_address_is_understood_or_refused_by_name(site):
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases(
+    "country=DE-DE-None-in Germany at a look-up of unknown date",
+    "platform=youtube-youtube-2024-03-01T20:00Z-shown on YouTube by 1 Mar",
+)
 @pytest.mark.parametrize(
     ("query", "looked_up", "then", "words"),
     [
@@ -78,6 +83,7 @@ def test_an_old_no_has_its_date_and_a_button(site, *, query, looked_up, then, wo
     assert 'id="placements"' in page
 
 
+@pytest.mark.proof
 def test_a_site_for_one_country_neither_offers_nor_accepts_another(site):
     site.store(a_fetch(), ads=[an_ad(1)], count=1)
     ada, reason = site.variant(only_country="NL").signed_in(), "the Netherlands, so it looks up no"

@@ -100,6 +100,7 @@ def steps_of(browser, address, quote):
     return [(said(one), one.a and one.a["href"]) for one in row.select(".steps li")]
 
 
+@pytest.mark.soak
 def test_list_report_and_link_show_the_best_of_each_kind_and_count_the_rest(site, ada):
     running = (
         *("Tents From £99", "Stoves From £25", "Lamps From £12", "Kayaks From £400"),
@@ -179,6 +180,7 @@ def test_a_shop_without_running_ads_is_not_said_to_have_no_offer_in_them(site, a
         assert said(row_of(ada, page).td) == "No running ads"
 
 
+@pytest.mark.soak
 def test_what_only_a_reseller_still_offers_is_not_the_shops(site, ada):
     store_shop(site, ("Tents From £80", 90, 7), *((f"Hello {one}", 200, 0) for one in "ABCDEF"))
     store_shop(site, ("Tents From £80", 40, 0), ("Pegs From £2", 40, 0), payer=f"AR{8:020}")
@@ -207,6 +209,7 @@ def test_a_hidden_name_leaves_stored_offers_at_once(site, ada):
         assert "Quill" not in page
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("days", [10, 50])
 def test_a_change_in_one_picture_is_counted_until_a_second_one_shows_it(site, ada, days):
     shown = [("Tents From £80", 90, days + 1), ("Tents From £45", days, 0)]
@@ -237,6 +240,7 @@ def test_a_day_before_the_first_check_is_marked_and_each_offer_leads_to_its_ad(s
     assert row_of(private.visitor(), link_of(private.signed_in())).a is None
 
 
+@pytest.mark.soak
 def test_a_shop_that_was_not_checked_or_read_says_so_and_further_shops_are_counted(site, ada):
     fetched(site.engine, ad(990, first_shown=ago(9), last_shown=ago(0)), domain=SHOP)
     add_rivals(site, SHOP, *(f"z{number:02}.example" for number in range(12)))
@@ -266,6 +270,7 @@ def test_what_the_author_unticks_is_not_in_the_table(site, ada):
     }
 
 
+@pytest.mark.soak
 def test_a_price_that_returns_has_three_steps_each_with_its_days_and_its_ad(site, ada):
     jackets = (("Jackets: CHF 157", 80, 45), ("Jackets: CHF 121", 44, 41))
     first, sale, last = store_shop(site, *jackets, ("Jackets: CHF 157", 40, 0))
@@ -309,6 +314,7 @@ def test_other_things_and_thresholds_make_no_steps(site, ada):
     assert steps_of(ada, page, "Free Shipping") == []
 
 
+@pytest.mark.soak
 def test_a_price_from_before_all_moves_has_the_first_day_of_all_its_ads(site, ada):
     store_shop(
         site,
@@ -331,6 +337,7 @@ def test_no_price_of_an_unticked_story_is_in_the_table(site, ada):
     assert "Jackets" not in site.visitor().get(link).text
 
 
+@pytest.mark.soak
 def test_a_temporary_cut_is_one_row_and_its_ad_is_not_shown_as_running(site, ada):
     store_shop(site, ("Jackets £157", 90, 21), ("Jackets £121", 20, 17), ("Jackets £157", 16, 0))
 
@@ -356,6 +363,7 @@ def test_three_wordings_of_one_price_hide_no_other_price(site, ada):
     assert "$33" in texts(ada, FORM, "#offers")[0]
 
 
+@pytest.mark.soak
 def test_an_unconfirmed_change_is_in_neither_rows_nor_table_and_the_author_is_told(site, ada):
     store_shop(site, ("Jackets £157", 90, 11), ("Jackets £121", 10, 0), from_pictures=True)
 
@@ -363,6 +371,7 @@ def test_an_unconfirmed_change_is_in_neither_rows_nor_table_and_the_author_is_to
     assert not any("£121" in one for one in texts(ada, FORM, ".changes li, #offers"))
 
 
+@pytest.mark.soak
 def test_the_offer_in_most_ads_is_shown_and_the_lowest_price_keeps_its_rank(site, ada):
     sofas = [("Corner Sofas - From £599", 200, 0)] * 3
     store_shop(site, ("Rugs From £30", 200, 0), ("Beds From £599", 200, 0), *sofas)
@@ -374,6 +383,7 @@ def test_the_offer_in_most_ads_is_shown_and_the_lowest_price_keeps_its_rank(site
     assert [(one["value"], one["current_rank"]) for one in rows] == [("599", "2"), ("30", "1")]
 
 
+@pytest.mark.soak
 def test_two_offers_in_one_headline_are_told_apart(site, ada):
     store_shop(site, ("<i>Sofas</i> From £599 - Free Delivery", 200, 0))
 
@@ -383,6 +393,7 @@ def test_two_offers_in_one_headline_are_told_apart(site, ada):
     assert {one["phrase"] for one in rows} == {"<i>Sofas</i> From £599", "Free Delivery"}
 
 
+@pytest.mark.soak
 def test_a_cut_and_its_return_are_one_row_but_another_thing_at_that_price_is_no_step(site, ada):
     jackets = ("Jackets £157", 90, 21), ("Jackets £121", 20, 17), ("Jackets £157", 16, 0)
     store_shop(site, *jackets, ("Stoves £121", 90, 11), ("Stoves £70", 10, 0))
@@ -394,7 +405,6 @@ def test_a_cut_and_its_return_are_one_row_but_another_thing_at_that_price_is_no_
     assert "cut a price from £121 to £70" in texts(ada, LIST, "#summary")[0]
 
 
-@pytest.mark.quick
 def test_a_domains_page_strikes_out_an_old_amount_but_no_other_product(site, ada):
     store_shop(
         site,
@@ -462,6 +472,7 @@ def test_words_that_wait_for_an_agreed_first_check_keep_no_list_waiting(site, ad
     assert "still being read" not in ada.get(LIST).text
 
 
+@pytest.mark.soak
 def test_an_offer_whose_ads_have_stopped_says_when_it_was_last_seen(site, ada):
     store_shop(site, ("Tents From £99", 60, 4), ("20% Off Lamps", 60, 3), ("Camping", 60, 0))
 
@@ -470,6 +481,7 @@ def test_an_offer_whose_ads_have_stopped_says_when_it_was_last_seen(site, ada):
         assert list(map(said, days)) == [f"last seen {on(4)}", f"since {on(60)}*"]
 
 
+@pytest.mark.ci_cases("30-90")
 @pytest.mark.parametrize(("gap", "since"), [(30, 90), (31, 2)])
 def test_an_offer_dates_from_before_a_gap_that_is_no_new_launch(site, ada, gap, since):
     store_shop(site, ("20% Off Lamps", 90, 2 + gap), ("20% Off Lamps", 2, 0))
@@ -488,6 +500,7 @@ def test_an_unticked_discount_is_not_in_a_shortened_quote(site, ada):
     assert offered(site.visitor(), link) == {"Prices": ["… - Beds From £599"]}
 
 
+@pytest.mark.ci_cases("AR00000000000000000007")
 @pytest.mark.parametrize("running", [PAYER, f"AR{8:020}"])
 def test_an_offer_that_one_of_two_own_accounts_still_shows_is_not_last_seen(site, ada, running):
     for payer in (PAYER, f"AR{8:020}"):
@@ -497,6 +510,7 @@ def test_an_offer_that_one_of_two_own_accounts_still_shows_is_not_last_seen(site
     assert said(row_of(ada, LIST).select_one(".since")) == f"since {on(60)}*"
 
 
+@pytest.mark.soak
 def test_no_shop_is_said_to_have_no_offer_while_ads_are_read(site, ada):
     store_shop(site, ("Camping", 60, 0))
     fetched(site.engine, unread := ad(8001, last_shown=ago(0)), domain=SHOP)

@@ -129,6 +129,7 @@ def test_every_refusal_names_the_time_when_enough_pages_have_expired(limited: Si
     assert request_by_api(limited, DOMAIN.name)[0] == 202
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     "latest",
     [{}, {"state": CheckState.FAILED}, {"state": CheckState.PARTIAL, "needs_consent": True}],

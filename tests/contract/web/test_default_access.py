@@ -10,6 +10,8 @@ from tests.support.source import ROOT
 from web import create_app
 from web.config import build_site_config
 
+pytestmark = pytest.mark.proof
+
 DEMO = {"archive_url": "http://archive:8100"}
 READ, BROWSE, REGISTER = "read a domain's page", "list the domains", "register"
 
@@ -40,6 +42,7 @@ def test_the_demo_is_open(stranger_may, stored_ads):
     assert stranger_may(DEMO, stored_ads) == {READ, BROWSE, REGISTER}
 
 
+@pytest.mark.quick_cases("searchapi")
 @pytest.mark.parametrize("source", ["google", "serpapi", "searchapi"])
 def test_a_site_with_a_real_source_is_closed_from_its_first_start(stranger_may, source):
     assert stranger_may({"source": source}) == set()

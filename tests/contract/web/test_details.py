@@ -19,6 +19,8 @@ from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 from tests.support.site import ADDRESS, ADVERTISER, NAME, a_fetch, an_ad
 
+pytestmark = pytest.mark.proof
+
 AD = an_ad(1)
 PAGE = f"/ads/{ADVERTISER}/{AD.creative_id}"
 PROFILE = Advertiser(ADVERTISER, NAME, "DE", "Vogel & <Söhne> GmbH", is_verified=True)
@@ -44,7 +46,6 @@ def store(site, profile):
         store_profile(connection, profile)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("response", "said"),
     [
@@ -91,7 +92,7 @@ def test_verification_is_only_mentioned_once_the_archive_was_asked(site, address
     assert "GmbH · Based in: Germany · Not marked as verified" in words(site, address)
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("ads0")
 @pytest.mark.parametrize("ads", [[], [AD], [an_ad(90)]])
 def test_a_political_advertiser_is_never_said_to_have_no_ads(site, ads):
     site.store(a_fetch(domain=DomainName(ADVERTISER), found=len(ads)), ads=ads)
@@ -134,6 +135,7 @@ CELLS = [
 ]
 
 
+@pytest.mark.quick_cases("True")
 @pytest.mark.parametrize("is_known", [True, False])
 def test_the_api_and_all_files_give_the_same_details(site, is_known):
     site.store(a_fetch(), ads=[AD])
@@ -167,7 +169,6 @@ def test_the_api_and_all_files_give_the_same_details(site, is_known):
     assert objects[-1]["link"] == f"http://localhost{PAGE}"
 
 
-@pytest.mark.proof
 def test_details_of_an_earlier_release_get_their_summary(empty_database_url):
     stored = {
         "countries": {"DE": {"impressions": {"lower": None, "upper": 1000}}},

@@ -36,6 +36,7 @@ def addresses_in(browser, path):
     return re.findall("<loc>(.*?)</loc>", browser.get(path).text)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("size", "rows"), [(0, [0]), (50, [50]), (101, [50, 50, 1])])
 def test_both_orders_list_each_domain_with_ads_once(site, size, rows):
     store_shops(site, size, without_ads=3)
@@ -50,6 +51,7 @@ def test_both_orders_list_each_domain_with_ads_once(site, size, rows):
         assert [domain for page in pages for domain in page] == expected
 
 
+@pytest.mark.proof
 def test_a_row_names_the_advertiser_with_the_most_running_ads(site):
     reseller = an_ad(1, advertiser_id="AR004711", advertiser_name="<b>Summit</b>")
     site.store(a_fetch(), ads=[reseller, an_ad(50), an_ad(60)], count=3, advertisers=2)
@@ -108,6 +110,7 @@ def test_an_unlisted_domain_keeps_its_page_and_can_be_listed_again(site):
         assert ADDRESS in browser.get("/search?q=blue").text
 
 
+@pytest.mark.proof
 def test_a_hidden_name_leaves_every_list_at_once(site):
     site.store(a_fetch(), ads=[an_ad(1)], count=1)
     browser = site.visitor()
@@ -118,6 +121,7 @@ def test_a_hidden_name_leaves_every_list_at_once(site):
     assert not any("Bluebird Outdoor" in browser.get(path).text for path in LISTS)
 
 
+@pytest.mark.quick_cases("closed0")
 @pytest.mark.parametrize("closed", [{"public": False}, {"signed_in_only": True}])
 def test_a_site_that_is_not_public_lists_domains_only_after_signing_in(site, closed):
     site.store(a_fetch(), ads=[an_ad(1)], count=1)

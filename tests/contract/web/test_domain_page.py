@@ -26,6 +26,8 @@ from tests.support.site import (
 )
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 ENDED = an_ad(40)
 """An old ad, with which the owner has paid long enough for its name to count."""
 TABLE = "?all=payers"
@@ -200,6 +202,7 @@ def test_a_domain_that_was_never_checked_is_a_404_with_the_whole_page(site: Site
     assert "Check now" in signed_in.text
 
 
+@pytest.mark.quick
 def test_the_unicode_form_is_the_title_and_an_ip_address_has_no_page(site: Site) -> None:
     page = site.visitor().get("/domains/xn--bcher-kva.example").text
     refused = site.visitor().get("/domains/192.0.2.7")
@@ -317,6 +320,7 @@ def test_a_page_without_ads_is_replaced_as_a_whole(site: Site) -> None:
     assert "HX-Retarget" not in later.headers
 
 
+@pytest.mark.quick
 def test_after_a_check_the_page_stops_updating(site: Site) -> None:
     missing = site.visitor().get(f"{ADDRESS}/progress")
     site.store(a_fetch())
@@ -358,6 +362,7 @@ def test_a_check_has_a_page_with_its_new_and_changed_ads(site: Site) -> None:
         assert browser.get(path).status_code == 404
 
 
+@pytest.mark.quick
 def test_pages_do_not_show_unexpected_errors(site: Site) -> None:
     secret = "unexpected RuntimeError: SELECT key FROM accounts"
     site.store(a_fetch(CheckState.FAILED, error=secret))

@@ -53,6 +53,7 @@ def client(site, valkey_server):
         yield made
 
 
+@pytest.mark.ci_cases("messages.change")
 @pytest.mark.parametrize("name", FORMS)
 def test_the_second_copy_of_every_form_gets_the_first_answer_and_adds_nothing(site, name):
     def sent():

@@ -5,6 +5,8 @@ import pytest
 from ppcfetch.checks.lifecycle.check import CheckState
 from tests.support.site import ADDRESS, a_fetch, an_ad
 
+pytestmark = pytest.mark.proof
+
 
 @pytest.mark.parametrize("who", ["visitor", "signed_in"])
 def test_nothing_measures_a_download_before_it_is_sent(site, who):
@@ -16,7 +18,7 @@ def test_nothing_measures_a_download_before_it_is_sent(site, who):
     assert not {"ETag", "Content-Length"} & set(response.headers.keys())
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("UPDATE domains SET stays_short = true-True")
 @pytest.mark.parametrize(
     ("change", "is_partial"),
     [
@@ -36,13 +38,13 @@ def test_files_and_the_api_say_when_only_the_newest_ads_were_read(site, change, 
         assert browser.get(f"/api/v1{ADDRESS}{path}").json["is_partial"] is is_partial
 
 
+@pytest.mark.quick_cases("/domains/never.example")
 @pytest.mark.parametrize("path", ["/domains/never.example", f"/advertisers/AR{7:020}"])
 def test_what_nobody_has_looked_up_has_no_file(site, path):
     for file_format in ("csv", "jsonl"):
         assert site.visitor().get(f"{path}/ads.{file_format}").status_code == 404
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("state", "status"),
     [(CheckState.ACTIVE, 404), (CheckState.FAILED, 404), (CheckState.DONE, 200)],
@@ -53,7 +55,6 @@ def test_a_file_is_empty_only_if_a_check_has_found_no_ads(site, state, status):
     assert site.visitor().get(f"{ADDRESS}/ads.csv").status_code == status
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("file_format", ["csv", "jsonl"])
 def test_a_download_whose_query_fails_is_an_error_page(site, file_format):
     site.store(a_fetch(), ads=[an_ad(0)])

@@ -1,5 +1,7 @@
 """A page with nothing to show has one message, one button and a way on to other domains."""
 
+import pytest
+
 from ppcfetch.checks.lifecycle.check import CheckState
 from tests.contract.pages_rig import fetched
 from tests.contract.web.test_adding_up import OWNER, SHOP, ads_of, check
@@ -24,6 +26,7 @@ def test_a_visitor_gets_one_message_and_one_button(site):
     assert "Political ads are not included." in texts(visitor, EMPTY, "#left-out")[0]
 
 
+@pytest.mark.proof
 def test_only_a_watcher_is_promised_news(site):
     fetched(site.engine, domain="elm.example")
     real = site.variant(invented=False)
@@ -36,6 +39,7 @@ def test_only_a_watcher_is_promised_news(site):
     assert texts(bob, EMPTY, "main .main") == ["Watch as a rival"]
 
 
+@pytest.mark.proof
 def test_other_domains_are_offered_only_to_those_who_may_browse(site):
     site.join_team()
     public, closed = site.variant(public=True), site.variant(public=False)
@@ -50,6 +54,7 @@ def test_other_domains_are_offered_only_to_those_who_may_browse(site):
     assert SHOP not in public.visitor().get(EMPTY).text
 
 
+@pytest.mark.proof
 def test_a_stopped_check_looks_stopped_while_its_ads_are_still_read(site):
     site.store(a_fetch(CheckState.CANCELLED), ads=[an_ad(1)], count=200)
     site.run(

@@ -95,6 +95,7 @@ def is_told(kind, text):
     return any(one.partition("{")[0] in text for one in sentences)
 
 
+@pytest.mark.ci_cases("ads_moved", "ads_stopped", "taken_down", "wording_new")
 @pytest.mark.parametrize("kind", TOLD, ids=str)
 def test_a_kind_reaches_every_reader(site, ada, kind):
     store(site, kind)

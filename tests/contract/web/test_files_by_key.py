@@ -5,6 +5,8 @@ import pytest
 from tests.support.routes import KEY, store_examples
 from tests.support.site import ADDRESS, BOB
 
+pytestmark = pytest.mark.proof
+
 FILES = (
     *(f"{ADDRESS}/ads.csv", f"{ADDRESS}/ads.jsonl", f"{ADDRESS}/running-ads.csv"),
     *("/lists/5/domains.csv", "/lists/5/domains.jsonl", "/lists/5/offers.csv", "/watch.csv"),
@@ -70,6 +72,7 @@ def test_the_header_of_a_proxy_does_not_sign_a_browser_out(closed, header):
     assert ada.get("/watch.csv", headers={"Authorization": header}).status_code == 200
 
 
+@pytest.mark.quick_cases("Bearer token-of-a-proxy")
 @pytest.mark.parametrize("header", ["Negotiate YTpi", "Bearer token-of-a-proxy"])
 def test_a_signed_out_browser_behind_such_a_proxy_is_asked_to_sign_in(closed, header):
     headers = {"Authorization": header, "Accept": "text/html,*/*;q=0.8"}

@@ -94,6 +94,10 @@ def listed(browser, query):
     return numbers(ids), page["coverage"]["matching"]
 
 
+@pytest.mark.quick_cases(
+    "large-{'platform': 'search', 'shown': 'all'}-{1, 2, 6, 7}",
+    "small-{'from': datetime.date(2026, 11, 30), 'shown': 'earlier'}-{11, 12, 7}",
+)
 @pytest.mark.parametrize(("arguments", "expected"), CASES, ids=str)
 def test_every_way_out_gives_the_same_ads(site, arguments, expected):
     browser, query, count = site.visitor(), urlencode(arguments), len(expected)
@@ -110,6 +114,7 @@ def test_every_way_out_gives_the_same_ads(site, arguments, expected):
     assert re.search(r"\d+", heading.replace("not looked up", "0"))[0] == str(count)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("sort", ["last_shown", "first_shown"])
 def test_a_period_can_be_listed_in_either_order(stored, sort):
     arguments, expected = CASES[0]
@@ -142,6 +147,7 @@ def test_a_page_that_has_room_for_the_ads_of_a_period_shows_them_all(stored):
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("large-search-6")
 @pytest.mark.parametrize(("platform", "known"), [("search", 6), ("youtube", 5), ("shopping", 0)])
 def test_a_platform_says_for_how_many_ads_it_is_known(site, platform, known):
     browser, query = site.visitor(), f"platform={platform}&shown=all"
@@ -154,6 +160,7 @@ def test_a_platform_says_for_how_many_ads_it_is_known(site, platform, known):
     assert (coverage["platform_known"], coverage["ads"]) == (known, 12)
 
 
+@pytest.mark.proof
 def test_a_platform_that_nobody_looked_up_has_no_number(site):
     page = site.signed_in().get(f"{ADDRESS}?shown=all").text
 
@@ -161,6 +168,7 @@ def test_a_platform_that_nobody_looked_up_has_no_number(site):
     assert counts == [("Google Search", "4"), ("YouTube", "2"), ("Google Shopping", "")]
 
 
+@pytest.mark.proof
 def test_a_period_says_how_many_ads_lack_a_date(site):
     browser, query = site.visitor(), f"from={ago(15)}"
 
@@ -168,6 +176,7 @@ def test_a_period_says_how_many_ads_lack_a_date(site):
     assert browser.get(f"/api/v1{ADDRESS}/ads?{query}").json["coverage"]["undated"] == 4
 
 
+@pytest.mark.proof
 def test_links_and_forms_keep_the_filters(site):
     page = site.visitor().get(f"{ADDRESS}?from={ago(15)}&platform=search").text
 
@@ -178,6 +187,7 @@ def test_links_and_forms_keep_the_filters(site):
     assert 'content="noindex"' in page
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("query", "name", "words"),
     [
@@ -211,6 +221,7 @@ def tasks(site):
     return [row.task for row in site.run("SELECT task FROM jobs WHERE kind = 'countries'")]
 
 
+@pytest.mark.proof
 def test_a_person_sees_the_cost_and_asks_for_platforms(idle):
     browser, view = idle.signed_in(), "shown=all&platform=shopping"
     page = browser.get(f"{ADDRESS}?{view}").text
@@ -243,6 +254,7 @@ def test_a_stranger_is_only_told_to_sign_in(idle):
     assert "/placements" not in page
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("countries", "words"),
     [("us, UX", "is not a country"), (" ", "Enter 1 to 5"), ("US GB DE FR IT ES", "Enter 1 to 5")],
@@ -268,6 +280,7 @@ def test_a_request_covers_no_more_ads_than_there_are(idle):
     assert [(task["placements"], task["ads"]) for task in tasks(idle)] == [(["DE", "US"], 12)]
 
 
+@pytest.mark.quick_cases("2")
 @pytest.mark.parametrize(
     ("query", "expected"),
     [

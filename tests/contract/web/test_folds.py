@@ -19,6 +19,8 @@ from tests.support.site import (
     send,
 )
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 WORDINGS = f"{ADDRESS}?all=wordings"
 
@@ -71,7 +73,7 @@ def test_an_ads_ids_source_and_citation_are_folded(ada):
         assert words not in seen
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize(("verdict", "words"), [("own", "Own account"), ("other", "Somebody else")])
 def test_who_pays_is_in_sight_and_its_other_figures_are_one_click_away(ada, verdict, words):
     table = page_of(ada, ADDRESS).select_one(".further")["href"]
@@ -86,7 +88,7 @@ def test_who_pays_is_in_sight_and_its_other_figures_are_one_click_away(ada, verd
     assert shown == [False, True]
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("4-last shown")
 @pytest.mark.parametrize(("days", "caption"), [(3, "since"), (4, "last shown")])
 def test_only_a_running_ad_is_captioned_with_since(site, days, caption):
     ad = an_ad(1, first_shown=NOW - 40 * DAY, last_shown=NOW - days * DAY)
@@ -105,6 +107,7 @@ def test_a_fold_is_open_while_it_is_in_use(ada):
     assert "All ads" in in_sight(ada, f"{ADDRESS}?shown=earlier")
 
 
+@pytest.mark.quick
 def test_workers_and_jobs_are_in_sight(site):
     assert "Workers Jobs" in in_sight(site.signed_in(OPERATOR), "/ops/audit")
 

@@ -46,6 +46,7 @@ def test_a_change_belongs_to_the_period_that_found_it_and_pages_say_so(site, ada
     assert "cut a price" not in site.visitor().get(link).text, "a rebuilt link gains no row"
 
 
+@pytest.mark.soak
 @pytest.mark.usefixtures("ada")
 def test_the_changes_of_a_period_before_the_first_look_up_are_unknown(site, rival):
     play(rival, *change("Tents From", 80, 60))
@@ -53,6 +54,7 @@ def test_the_changes_of_a_period_before_the_first_look_up_are_unknown(site, riva
     assert row_of(site, rival, -9, -3)["changes"] is None
 
 
+@pytest.mark.soak
 def test_a_story_that_goes_on_in_the_period_is_not_said_to_lie_before_it(ada, rival):
     prices = [(80, -300, -7), (60, -6, -3), (40, -2, 0)]
     play(rival, *((f"Tents From £{price}", first, last, 1) for price, first, last in prices))
@@ -86,6 +88,7 @@ def test_the_changes_beyond_the_limit_are_counted(site, rival):
     assert (len(changes), changes[-1]) == (MAX_CHANGES + 1, "1 more update is in its History.")
 
 
+@pytest.mark.soak
 def test_replaced_ads_explain_the_count_wherever_it_stands(site, ada, rival):
     rival.runs(22, days(-300, -3), by=OAK)
     rival.runs(22, days(-2), by=OAK)
@@ -102,6 +105,7 @@ def test_replaced_ads_explain_the_count_wherever_it_stands(site, ada, rival):
     assert tally.endswith(remark)
 
 
+@pytest.mark.soak
 @pytest.mark.usefixtures("ada")
 def test_a_row_passes_off_neither_old_offers_nor_unknown_days_as_current(site, rival):
     play(rival, ("Tents From £80", -300, 0, 3), checks=(-12, -9))
@@ -116,6 +120,7 @@ def test_a_row_passes_off_neither_old_offers_nor_unknown_days_as_current(site, r
     ] * 3
 
 
+@pytest.mark.soak
 def test_days_without_a_payer_are_said_to_reach_only_as_far_as_is_known(ada, rival):
     play(rival, ("Tents From £80", -300, -100, 3), checks=(-12, -9))
 

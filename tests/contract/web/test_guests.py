@@ -33,6 +33,8 @@ from tests.support.site import (
 from web import create_app
 from web.http.visitor import FILES_FOR_KEYS
 
+pytestmark = pytest.mark.proof
+
 SECRET = DomainName("secret-orchard.example")
 SHARED = "shared.example"
 NAMESAKE = {"advertiser_id": f"AR{5:020}", "advertiser_name": "Secret Orchard Ltd"}
@@ -161,7 +163,6 @@ def offered(responses, selector, attribute):
     return addresses
 
 
-@pytest.mark.proof
 def test_no_route_names_a_domain_that_a_guest_does_not_know_or_offers_a_refusal(private):
     pages = read_every_page(private)
     links = offered(pages, "a", "href") | offered(pages, "form:not([method=post])", "action")
@@ -188,7 +189,6 @@ def test_no_route_names_a_domain_that_a_guest_does_not_know_or_offers_a_refusal(
         assert not action.startswith("/advertisers/") or endpoint == "domains.unwatch", page
 
 
-@pytest.mark.proof
 def test_the_same_walk_shows_the_secret_to_a_colleague(private):
     private.join_team()
 
@@ -216,6 +216,7 @@ def test_a_guest_is_told_why_the_index_is_refused_and_opens_a_domain_by_its_name
     assert SECRET.name in private.signed_in(OPERATOR).get("/domains").text
 
 
+@pytest.mark.quick
 def test_an_ad_of_several_domains_names_only_those_that_the_guest_knows(private):
     assert DOMAIN.name in private.signed_in().get(AD).text
     private.run("UPDATE fetches SET asked_by = NULL; DELETE FROM watches; DELETE FROM lists")
@@ -262,7 +263,6 @@ def test_a_guests_brand_alerts_and_advertisers_are_paused_until_a_remedy(private
     assert SECRET.name in site.signed_in().get(f"/brands/{DOMAIN}").text
 
 
-@pytest.mark.proof
 def test_pausing_an_alert_keeps_its_findings_in_a_sent_report_but_out_of_a_new_one(site):
     store_month(site)
     link = link_of(site.signed_in())

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import psycopg
+import pytest
 import redis
 from sqlalchemy import make_url
 from structlog.testing import capture_logs
@@ -25,6 +26,7 @@ def test_a_healthy_site_is_ready_and_fills_no_log(site: Site) -> None:
     assert events == []
 
 
+@pytest.mark.proof
 def test_health_checks_work_under_any_name(site: Site) -> None:
     browser = site.variant(trusted_hosts=("shop.example",)).visitor()
 
@@ -33,6 +35,7 @@ def test_health_checks_work_under_any_name(site: Site) -> None:
     assert answers == [200, 200, 400]
 
 
+@pytest.mark.proof
 def test_with_a_database_that_refuses_writes_pages_can_be_read(
     database_url: str, redis_url: str
 ) -> None:
@@ -52,6 +55,7 @@ def test_with_a_database_that_refuses_writes_pages_can_be_read(
     assert answer.json == WORKS | {"status": "degraded", "reason": "the database refuses writes"}
 
 
+@pytest.mark.proof
 def test_with_a_redis_that_refuses_writes_pages_can_be_read(site: Site, redis_url: str) -> None:
     site.run(ADD_WORKER)
     with redis.from_url(redis_url) as client:

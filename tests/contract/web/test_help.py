@@ -15,6 +15,7 @@ def open_page(browser, path):
     return html.fromstring(response.text)
 
 
+@pytest.mark.proof
 def test_a_visitor_of_a_closed_site_can_read_every_guide(site):
     visitor = site.variant(signed_in_only=True, public=False).visitor()
     paths = [f"/help/{name}" for name in GUIDE_SUMMARIES]
@@ -50,6 +51,7 @@ def test_an_unknown_guide_is_not_found(site):
     assert site.visitor().get("/help/nothing").status_code == 404
 
 
+@pytest.mark.proof
 def test_a_reports_form_links_to_the_help_but_the_clients_page_does_not(site):
     store_examples(site)
 

@@ -241,6 +241,7 @@ def test_a_picture_with_the_name_goes_and_is_read_again_when_the_name_is_shown(s
     assert tables_that_name_her(site) == set()
 
 
+@pytest.mark.proof
 def test_words_that_are_being_stored_while_the_name_is_hidden_are_not_missed(site, workers):
     site.store(a_fetch(), ads=[an_ad(1, advertiser_name=NAME)])
     action = OperatorAction("root", AuditAction.HIDE_NAME)

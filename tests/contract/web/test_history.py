@@ -64,6 +64,7 @@ def report_link(site, *rivals):
     return re.search(r"/reports/\w+", ada.get(REPORT).text)[0]
 
 
+@pytest.mark.soak
 def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
     advertise(worker, CLIENT, "Hats", 50)
     for number in range(21):
@@ -107,6 +108,7 @@ def test_a_takedown_is_the_headline_everywhere_until_ads_return(site, worker):
         assert news[0].startswith("Ads are back: 1 ad")
 
 
+@pytest.mark.soak
 def test_a_takedown_leaves_the_figure_of_last_week_alone(site, worker):
     for days_ago in (20, 12, 3):
         advertise(worker, GONE, "Tents", days_ago)
@@ -182,6 +184,7 @@ def test_a_report_on_the_first_day_knows_a_price_cut_and_a_sale(site, worker):
     ]
 
 
+@pytest.mark.soak
 def test_history_names_every_event_once_or_links_the_rest_and_a_warning_comes_first(site):
     site.store(a_fetch(), ads=[an_ad(400), an_ad(401, advertiser_id="AR9")], count=2)
     ada = site.signed_in()
@@ -224,6 +227,7 @@ def test_new_ads_since_a_day_are_as_many_in_history_as_in_the_figures_and_a_repo
     assert "5 text ads began" in lines(ada, report_link(site), ".timelines .fact")[0]
 
 
+@pytest.mark.ci_cases("0-reads only ads that are opened")
 @pytest.mark.parametrize(
     ("previews", "words"),
     [(3, None), (2, "reads at most 2 ads of a domain"), (0, "reads only ads that are opened")],
@@ -247,6 +251,7 @@ def test_the_page_that_strangers_share_notices_a_new_event(site):
     assert latest_news(site.visitor(), ADDRESS)[0].startswith("New advertiser: AR9")
 
 
+@pytest.mark.quick_cases("from=2026-03-02&to=2026-03-01-400")
 @pytest.mark.parametrize(
     ("query", "status"),
     [
@@ -255,7 +260,6 @@ def test_the_page_that_strangers_share_notices_a_new_event(site):
         ("from=9999-12-31&page=99999999999999999999", 200),
     ],
 )
-@pytest.mark.quick
 def test_history_takes_any_period(site, query, status):
     site.store(a_fetch(), ads=[an_ad(1)], count=1)
 

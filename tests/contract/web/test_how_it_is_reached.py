@@ -17,7 +17,7 @@ def under_path(site):
     return site.variant(address="http://localhost/ads")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_every_route_keeps_to_the_path(under_path):
     """Forms are sent by a visitor, so that each leads somewhere and none deletes an example."""
     operator, visitor = under_path.signed_in(OPERATOR), under_path.visitor()
@@ -44,6 +44,7 @@ def test_every_route_keeps_to_the_path(under_path):
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("proxy keeps it")
 @pytest.mark.parametrize("kept", ["/ads", ""], ids=["proxy keeps it", "proxy removes it"])
 def test_a_proxy_may_keep_the_path_or_remove_it(under_path, kept):
     visitor = under_path.visitor()
@@ -53,6 +54,7 @@ def test_a_proxy_may_keep_the_path_or_remove_it(under_path, kept):
         assert visitor.get(kept + path).status_code == 200, path
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("wanted", "reached"), [("/ads/lists?a=1", "/ads/lists?a=1"), ("/blog/", "/ads/")]
 )
@@ -75,6 +77,7 @@ def test_a_prefix_that_only_a_header_names_is_logged_and_not_used(site):
     assert "PPCFETCH_SITE_URL" in str([one for one in events if one["log_level"] == "warning"])
 
 
+@pytest.mark.quick_cases("https-False-/logout")
 @pytest.mark.parametrize("path", ["/login", "/logout"])
 @pytest.mark.parametrize(("scheme", "is_named"), [("http", True), ("https", False)])
 def test_a_form_over_plain_http_names_the_setting(site, path, scheme, is_named):

@@ -94,6 +94,7 @@ def test_an_empty_inbox_offers_the_three_jobs_and_nothing_of_others(site):
     assert bob.get("/brands?domain=10.0.0.1").status_code == 400
 
 
+@pytest.mark.ci_cases("/watch?all=decisions")
 @pytest.mark.parametrize("path", ["/?all=decisions", "/watch?all=decisions", f"/brands/{DOMAIN}"])
 def test_each_company_has_one_row_and_the_worst_comes_first(site, path):
     store_suspects(site)
@@ -108,6 +109,7 @@ def test_each_company_has_one_row_and_the_worst_comes_first(site, path):
     assert counts(page) == ["4", "4"]
 
 
+@pytest.mark.soak
 def test_a_look_alike_and_its_advertiser_take_one_answer_which_can_be_undone(site):
     store_suspects(site)
     ada = site.signed_in()
@@ -138,6 +140,7 @@ def key_of(site):
     return {"Authorization": f"Bearer {key}"}
 
 
+@pytest.mark.soak
 def test_an_ad_to_a_cleared_domain_clears_nobody(site):
     store_suspects(site)
     ada = site.signed_in()
@@ -147,6 +150,7 @@ def test_an_ad_to_a_cleared_domain_clears_nobody(site):
     assert "Harbour Peak" in names(page_of(ada))
 
 
+@pytest.mark.ci_cases("/lists/5/review")
 @pytest.mark.parametrize("path", ["/", "/lists/5/review"])
 def test_an_agency_has_one_row_for_all_clients_with_its_ad_and_other_domains(site, path):
     store_clients(site)
@@ -225,6 +229,7 @@ def test_an_open_inbox_that_fills_is_no_visit(site):
     assert (len(names(page)), site.run("SELECT FROM visits")) == (2, [])
 
 
+@pytest.mark.soak
 def test_what_is_not_working_comes_with_what_to_do(site):
     failed = a_fetch(CheckState.FAILED, id=42, error="the archive answered 500")
     site.store(failed, a_fetch(finished_at=NOW - 3 * DAY), ads=[an_ad(60)], count=1)
@@ -273,6 +278,7 @@ def stay_away(site, days=31, older=5_001):
     return site.signed_in()
 
 
+@pytest.mark.ci_cases("31-5001-True")
 @pytest.mark.parametrize(
     ("days", "older", "is_bounded"), [(31, 5_001, True), (31, 5_000, False), (29, 5_001, False)]
 )
@@ -290,6 +296,7 @@ def test_many_new_ads_of_a_long_absence_are_counted_on_request(site, days, older
     assert words(page.select_one("#new button")) == "Mark as read"
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("planted", "row"), [(MARK_PAYER, "has 5,001 new ads"), (PAYER_ARRIVES, "5,002 new ads on")]
 )
@@ -303,6 +310,7 @@ def test_older_new_ads_of_somebody_else_or_a_new_advertiser_always_count(site, p
     assert row in words(page.main)
 
 
+@pytest.mark.soak
 def test_a_list_without_older_new_ads_leaves_nothing_out(site):
     ada = stay_away(site)
     store_list(site, "shop3x2.example")

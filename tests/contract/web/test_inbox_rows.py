@@ -13,6 +13,8 @@ from tests.contract.web.test_offers import texts
 from tests.contract.web.test_running_ads import LAUNCHER, batch, store_rivals
 from tests.support.site import ADA, BOB
 
+pytestmark = pytest.mark.proof
+
 PAYER = f"AR{ord(LAUNCHER[0]):020}"
 
 
@@ -23,7 +25,7 @@ def ada(site):
     return site.signed_in()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_unchanged_rows_are_read_once(ada):
     sent = []
 
@@ -40,7 +42,7 @@ def test_unchanged_rows_are_read_once(ada):
     assert sum("content IS NOT NULL AS has_content" in statement for statement in sent) == 1
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_rows_follow_new_words_and_a_new_count(site, ada):
     assert texts(ada, "/", ".tally b")[0] == "53"
 
@@ -52,7 +54,6 @@ def test_the_rows_follow_new_words_and_a_new_count(site, ada):
     assert texts(ada, "/", ".tally b")[0] != "53"
 
 
-@pytest.mark.proof
 def test_a_verdict_changes_the_rows_of_its_author_only(site, ada):
     bob = site.signed_in(BOB)
     site.services.watches.add(BOB.id, DomainName(LAUNCHER))

@@ -41,7 +41,8 @@ def submit_every_form(browser, address):
     return submitted
 
 
-@pytest.mark.quick_cases("/domains/oak.example-payers")
+@pytest.mark.proof
+@pytest.mark.ci_cases("/domains/oak.example-payers")
 @pytest.mark.parametrize("tab", ["payers", "wordings", "ads"])
 @pytest.mark.parametrize("path", [PAGE, ADVERTISER_PAGE])
 def test_every_form_returns_to_the_same_place(site, path, tab):
@@ -70,6 +71,7 @@ def test_the_page_for_one_verdict_returns_to_the_same_place(site):
     assert place_of(response.location) == place_of(address)
 
 
+@pytest.mark.proof
 def test_filters_without_a_menu_and_the_default_order_are_kept(site):
     check(site, *RUNNING)
     visitor = site.variant(only_country="DE").visitor()
@@ -80,6 +82,7 @@ def test_filters_without_a_menu_and_the_default_order_are_kept(site):
     assert fields_of(period)["sort"] == "newest"
 
 
+@pytest.mark.proof
 def test_the_address_to_return_to_stays_on_the_page(site):
     check(site, *RUNNING)
     ada = site.signed_in()
@@ -90,7 +93,7 @@ def test_the_address_to_return_to_stays_on_the_page(site):
         assert place_of(response.location)[:2] == ("", PAGE)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_only_a_valid_page_that_was_just_opened_starts_a_check(site):
     check(site, *RUNNING)
     ada = site.variant(stale_window=timedelta(0)).signed_in()

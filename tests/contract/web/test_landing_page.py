@@ -25,6 +25,8 @@ from tests.contract.web.test_offers import ago, texts
 from tests.contract.web.test_running_ads import select
 from tests.support.site import ADA, PASSWORD, send
 
+pytestmark = pytest.mark.proof
+
 
 def summary(site, query=""):
     """Return the opening sentence, which the description and the link preview must repeat."""
@@ -39,7 +41,7 @@ def days_ago(days):
     return day(archive_day(ago(days)))
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_sentence_counts_all_running_ads_whatever_the_filters(site):
     check(site, *RUNNING, *ENDED)
     sentence = "2 advertisers run 13 Google ads to oak.example"
@@ -53,7 +55,10 @@ def test_the_sentence_counts_all_running_ads_whatever_the_filters(site):
     assert summary(site.variant(stale_window=timedelta(0))).startswith(f"On {days_ago(0)}, 2 adv")
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases(
+    "ads4-0-The archive lists no Google ads to {shop}.",
+    "ads5-6-On {day}, the archive listed no Google ads to {shop}.",
+)
 @pytest.mark.parametrize(
     ("ads", "checked", "sentence"),
     [
@@ -96,7 +101,6 @@ def test_the_sentence_claims_no_more_than_was_read(site):
     assert summary(site) == f"On {days_ago(5)}, 9 Google ads ran to oak.example."
 
 
-@pytest.mark.proof
 def test_the_sentence_of_a_past_day_is_about_that_day(site):
     check(site, *ads_of(OWNER, range(4), last=6), *ads_of(AGENCY, [9], last=50), at=ago(6))
 
@@ -110,7 +114,6 @@ def test_the_sentence_of_a_past_day_is_about_that_day(site):
     assert on(2) == f"On {days_ago(6)}, 4 Google ads ran to {SHOP}", "the last check"
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("tied", "sentence"),
     [
@@ -127,7 +130,6 @@ def test_a_tie_has_no_winner(site, tied, sentence):
     assert summary(site).endswith(f"The {tied} largest have 2 ads each.")
 
 
-@pytest.mark.proof
 def test_the_largest_advertiser_keeps_its_warning_and_a_hidden_name_stays_hidden(site):
     check(site, *RUNNING[:2], *RUNNING[9:])
     ada = site.signed_in()
@@ -143,7 +145,6 @@ def test_the_largest_advertiser_keeps_its_warning_and_a_hidden_name_stays_hidden
     assert summary(site).endswith("The largest is an unnamed advertiser.")
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("advertisers", "rest"), [(8, []), (9, ["1 more advertiser"])])
 def test_who_pays_names_eight_advertisers(site, advertisers, rest):
     check(site, *(ads_of(f"AR{100 + n:020}", [n])[0] for n in range(advertisers)))
@@ -153,6 +154,7 @@ def test_who_pays_names_eight_advertisers(site, advertisers, rest):
     assert names == [*(f"Dealer {100 + n}" for n in range(8)), *rest]
 
 
+@pytest.mark.quick
 def test_the_history_opens_on_the_year_of_the_chart(site):
     check(site, *ads_of(OWNER, range(3), first=500), *ads_of(OWNER, range(10, 30), first=300))
     visitor = site.visitor()
@@ -162,7 +164,6 @@ def test_the_history_opens_on_the_year_of_the_chart(site):
     assert mark["href"] in [event["href"] for event in select(visitor, link["href"], ".events a")]
 
 
-@pytest.mark.proof
 def test_a_used_allowance_leaves_one_time_for_the_next_check(site):
     limited = site.variant(pages_per_day=200)
     look_up(limited, 2, pages=200, reason=CheckReason.IMPORT)
@@ -184,7 +185,6 @@ def related(browser):
     return texts(browser, PAGE, "#related a")
 
 
-@pytest.mark.proof
 def test_other_domains_are_linked_unless_they_must_stay_out_of_sight(site):
     check(site, *RUNNING, *ENDED)
     for number, (advertiser, name) in enumerate(
@@ -211,7 +211,6 @@ def test_other_domains_are_linked_unless_they_must_stay_out_of_sight(site):
     assert "Bright Media" not in visitor.get(PAGE).text
 
 
-@pytest.mark.proof
 def test_an_unlisted_domain_is_counted_but_neither_named_nor_suggested(site):
     check(site, *RUNNING, *ENDED)
     fetched(site.engine, *ads_of(RESELLER, [100]), domain="summit-resale.example")
@@ -227,7 +226,7 @@ def test_an_unlisted_domain_is_counted_but_neither_named_nor_suggested(site):
     assert "pays for 1 other domain here" in ada.get(table).text.lower()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_ninth_other_domain_is_mentioned(site):
     check(site, *RUNNING)
     ada = site.signed_in()
@@ -241,7 +240,6 @@ def test_a_ninth_other_domain_is_mentioned(site):
     assert texts(ada, PAGE, "#related p") == ["There are more on the pages of the advertisers."]
 
 
-@pytest.mark.proof
 def test_a_warning_without_recent_news_is_above_the_chart(site):
     check(site, *RUNNING)
     ada = site.signed_in()
@@ -265,7 +263,7 @@ def test_a_visitor_signs_in_to_watch_and_returns(site):
     assert texts(visitor, PAGE, "#watch, #sign-in-to-watch") == ["Watch as a rival"]
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("/domains/oak.example/ads")
 @pytest.mark.parametrize("address", [PAGE, f"{PAGE}/ads", f"/advertisers/{OWNER}"])
 def test_blank_cards_are_explained_first_and_lead_to_the_archive(site, address):
     check(site, *RUNNING[:2])
@@ -282,7 +280,6 @@ def test_blank_cards_are_explained_first_and_lead_to_the_archive(site, address):
     assert not select(visitor, address, ".unread, .ad a[href^='https://archive.example/']")
 
 
-@pytest.mark.proof
 def test_visitors_are_offered_only_countries_and_platforms_with_ads(site):
     check(site, *RUNNING[:1])
     visitor, ada = site.visitor(), site.signed_in()

@@ -41,6 +41,7 @@ PLACES: dict[str, tuple[int, str, Callable[[Services, int], object]]] = {
 """By table: how many there may be, how old ones are stored, and how one is added."""
 
 
+@pytest.mark.quick_cases("subscriptions")
 @pytest.mark.parametrize("table", PLACES)
 def test_only_one_of_several_requests_takes_the_last_place(
     site: Site, threads: ThreadPoolExecutor, table: str

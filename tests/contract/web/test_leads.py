@@ -46,6 +46,7 @@ def subjects_after_checks(site, rival, first, *later):
     return subjects[1:]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("checks", "expected"),
     [((-29, -10), ["", "listed", "leads"]), ((-28, -10), ["", "leads", "listed"])],
@@ -86,6 +87,7 @@ def test_an_arrival_and_a_return_have_one_number_in_every_period(site, ada, riva
     assert "3 new ads" in texts(ada, history, "main > .events")[0]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("is_rival", [True, False])
 def test_an_account_that_returns_is_minor_only_at_a_rival(site, ada, rival, is_rival):
     site.run("UPDATE list_domains SET is_rival = is_rival = :is_rival", is_rival=is_rival)
@@ -99,6 +101,7 @@ def test_an_account_that_returns_is_minor_only_at_a_rival(site, ada, rival, is_r
     assert (texts(ada, "/lists/5", "#opening") == [""]) is is_rival
 
 
+@pytest.mark.soak
 def test_the_launch_of_a_returning_account_leads_everywhere(site, ada, rival):
     rival.runs(20, days(-500), by=OAK)
     rival.runs(3, days(-500, -9), by=OAK)
@@ -114,6 +117,7 @@ def test_the_launch_of_a_returning_account_leads_everywhere(site, ada, rival):
     assert all(said in latest_news(reader, PAGE)[0] for reader in (ada, site.visitor()))
 
 
+@pytest.mark.ci_cases("-9-has run 10 ads")
 @pytest.mark.usefixtures("ada")
 @pytest.mark.parametrize(("last", "said"), [(0, "started 25 ads"), (-9, "has run 10 ads")])
 def test_a_rivals_new_advertiser_waits_for_its_launch_but_not_for_ever(site, rival, last, said):
@@ -156,6 +160,7 @@ def openings(site, ada, rival):
     return said
 
 
+@pytest.mark.soak
 def test_a_fall_without_an_event_is_given_in_numbers_and_as_a_lower_bound(site, ada, rival):
     rival.runs(3, days(-500), by=OAK)
     rival.runs(15, days(-500, -6), by=OAK)
@@ -170,6 +175,7 @@ def test_a_fall_without_an_event_is_given_in_numbers_and_as_a_lower_bound(site, 
         assert " ".join(page.split()).count(LATE_ADS_NOTE) == 1
 
 
+@pytest.mark.soak
 def test_a_change_of_formats_is_given_in_numbers(site, ada, rival):
     rival.runs(1, days(-500), AdFormat.VIDEO, by=OAK)
     rival.runs(20, days(-500, -11), by=OAK)
@@ -179,6 +185,7 @@ def test_a_change_of_formats_is_given_in_numbers(site, ada, rival):
         assert "text ads went from 20 to 0 and video ads went from 1 to 21" in words
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("small", "big"), [((2, 7), (100, 200)), ((3, 13), (60, 102))])
 def test_a_big_rivals_launch_leads_a_small_rivals_larger_share(site, ada, small, big):
     site.run("INSERT INTO list_domains (list_id, domain, is_rival) VALUES (5, 'oak.example', true)")
@@ -192,6 +199,7 @@ def test_a_big_rivals_launch_leads_a_small_rivals_larger_share(site, ada, small,
     assert (f"{big[1]} " in first, f"{small[1]} " in second) == (True, True)
 
 
+@pytest.mark.soak
 def test_a_period_that_has_only_just_ended_does_not_say_now(site, ada, rival):
     rival.runs(3, days(-500), by=OAK)
     rival.runs(9, days(-9), by=OAK)
@@ -202,6 +210,7 @@ def test_a_period_that_has_only_just_ended_does_not_say_now(site, ada, rival):
         assert "went from 3 to 12" in texts(ada, address, ".lead")[0]
 
 
+@pytest.mark.soak
 def test_ordinary_new_ads_lead_nothing(site, ada, rival):
     site.run("UPDATE subscriptions SET even_if_nothing = true")
     rival.runs(30, days(-500), by=OAK)

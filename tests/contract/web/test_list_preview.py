@@ -77,7 +77,6 @@ def test_limits_and_doubts_are_named(site, content, said):
     assert said in preview(site.signed_in(), content).select_one("main .note").get_text()
 
 
-@pytest.mark.quick
 def test_a_mistake_that_is_typed_into_the_preview_is_reported(site):
     ada = site.signed_in()
 
@@ -86,7 +85,6 @@ def test_a_mistake_that_is_typed_into_the_preview_is_reported(site):
     assert "1 entry was left out. “oak.cmo”" in ada.get(created.location).text
 
 
-@pytest.mark.quick
 def test_a_file_that_is_too_large_gets_the_limit_and_advice(site):
     page = preview(site.signed_in(), b"x" * 2_300_000)
 

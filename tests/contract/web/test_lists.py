@@ -25,6 +25,8 @@ from tests.support.site import (
     token_in,
 )
 
+pytestmark = pytest.mark.proof
+
 PASTED = f"""Shops of our clients
 https://{DOMAIN}/sale, new.example; new.example
 ada@mail.example
@@ -75,6 +77,7 @@ def names(browser: FlaskClient, choice: str) -> list[str]:
     return [row.get_text().removesuffix(".example") for row in page.select("tbody th")]
 
 
+@pytest.mark.quick
 def test_pasted_domains_are_shown_first_and_then_checked_in_bulk(site: Site) -> None:
     site.store(a_fetch())
     ada = site.signed_in()
@@ -100,7 +103,7 @@ def test_pasted_domains_are_shown_first_and_then_checked_in_bulk(site: Site) -> 
     assert [tuple(job) for job in jobs] == [("new.example", "bulk", f"lists:{ADA.id}")]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_file_larger_than_other_forms_can_be_uploaded(site: Site) -> None:
     ada = site.signed_in()
     table = "Firma;Website\r\n" + "".join(
@@ -148,7 +151,7 @@ def test_the_table_says_who_advertises_and_its_tabs_add_up(site: Site) -> None:
     assert "2 of 4 checked domains had running ads when they were last checked." in outdated
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.usefixtures("listed")
 def test_rows_can_be_sorted_and_filtered_by_links(site: Site) -> None:
     site.run(
@@ -214,7 +217,6 @@ def test_nobody_finds_out_whether_somebody_else_has_a_list(site: Site) -> None:
     assert len(site.run("SELECT FROM list_domains")) == 7
 
 
-@pytest.mark.proof
 @pytest.mark.usefixtures("listed")
 def test_the_owner_tries_failed_domains_again_and_cancels_the_rest(site: Site) -> None:
     ada = site.signed_in()
@@ -230,7 +232,7 @@ def test_the_owner_tries_failed_domains_again_and_cancels_the_rest(site: Site) -
     assert "Not checked yet 3" in words(cancelled, ".tabs")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.usefixtures("listed")
 def test_an_open_page_learns_what_has_been_read(site: Site) -> None:
     ada = site.signed_in()
@@ -272,7 +274,7 @@ def test_a_list_says_that_its_checks_are_paused_also_on_an_open_page(site):
     assert words(resumed, "#next-check") == words(before, "#next-check")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.usefixtures("listed")
 def test_rows_stay_until_the_last_check_ends_even_without_a_result_and_keep_their_filter(site):
     ada = site.signed_in()

@@ -159,6 +159,7 @@ def test_only_an_editor_turns_it_off_and_on(site, ada):
         assert len(quoted(site)) == count
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("review", [Review.PARTNER, Review.UNRELATED])
 def test_with_an_alert_it_is_told_once_and_marks_hold(site, ada, review):
     alerts, client, oak = (

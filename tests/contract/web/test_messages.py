@@ -9,6 +9,8 @@ from ppcfetch.notifications.webhook import Webhook
 from tests.support.routes import store_list
 from tests.support.site import ADA, BOB, DOMAIN, Site, a_fetch, send
 
+pytestmark = pytest.mark.proof
+
 PAGE = "/messages"
 HOOK = "https://chat.example/hooks/canary"
 
@@ -32,6 +34,7 @@ def test_a_person_chooses_when_in_their_own_time_zone(site: Site) -> None:
     assert "not a time zone such as" in refused.text
 
 
+@pytest.mark.quick
 def test_the_login_and_the_keys_in_a_webhook_are_masked(site: Site) -> None:
     ada = site.signed_in()
     hook = (
@@ -54,6 +57,7 @@ def test_a_webhook_that_would_never_be_sent_to_is_refused_at_once(site: Site, ho
     assert site.run("SELECT FROM subscriptions") == []
 
 
+@pytest.mark.quick
 def test_a_webhook_url_is_not_ignored_when_e_mail_is_selected(site: Site) -> None:
     refused = send(site.signed_in(), PAGE, channel="mail", webhook=HOOK)
 
@@ -63,6 +67,7 @@ def test_a_webhook_url_is_not_ignored_when_e_mail_is_selected(site: Site) -> Non
     assert site.run("SELECT FROM subscriptions") == []
 
 
+@pytest.mark.quick
 def test_by_default_a_webhook_needs_https_and_a_public_name() -> None:
     hooks = ["http://chat.example/hook", "https://localhost/hook", HOOK]
 
@@ -167,10 +172,12 @@ def test_the_page_says_that_a_message_is_pending(site):
     assert "a notification follows" in site.signed_in().get(PAGE).text
 
 
+@pytest.mark.quick
 def test_a_mangled_link_is_not_found(site):
     assert site.visitor().get(f"{PAGE}/stop/a%00").status_code == 404
 
 
+@pytest.mark.quick
 def test_a_chat_gets_no_secret_to_copy(site: Site) -> None:
     slack = "https://hooks.slack.com/services/T1/B2/x"
 
@@ -203,6 +210,7 @@ def test_the_same_subscription_is_not_added_twice(site: Site, first, second, cou
     assert send(site.signed_in(BOB), PAGE, **first).status_code < 400
 
 
+@pytest.mark.quick
 def test_a_change_makes_no_duplicate_but_a_stored_duplicate_can_be_changed(site: Site) -> None:
     ada = site.signed_in()
     for weekday in "12":

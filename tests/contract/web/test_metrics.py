@@ -46,6 +46,7 @@ def read(site: Site) -> Mapping[str, float]:
     }
 
 
+@pytest.mark.proof
 def test_metrics_are_off_until_there_is_a_token_and_then_need_it(site: Site) -> None:
     off = site.variant(metrics_token=None).visitor()
     on = site.variant(trusted_hosts=("a.test",), signed_in_only=True).visitor()
@@ -86,6 +87,7 @@ EXPECTED = {
 }
 
 
+@pytest.mark.proof
 def test_a_scrape_counts_no_more_than_a_part_of_a_long_line(site: Site) -> None:
     site.run(MANY, count=MAX_COUNTED_JOBS + 5)
 
@@ -93,6 +95,7 @@ def test_a_scrape_counts_no_more_than_a_part_of_a_long_line(site: Site) -> None:
     site.run("DELETE FROM jobs")
 
 
+@pytest.mark.proof
 def test_counters_add_up_what_processes_have_counted(site: Site, redis_url: str) -> None:
     counts.take()
     with redis.from_url(redis_url) as client:
@@ -121,6 +124,7 @@ def test_what_could_not_be_shared_is_shared_later(redis_url: str) -> None:
     assert counts.take() == {"jobs:done:bulk": 1}
 
 
+@pytest.mark.proof
 def test_without_a_server_the_rest_is_still_told(
     database_url: str, valkey_server: EmbeddedValkey
 ) -> None:

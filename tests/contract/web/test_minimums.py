@@ -107,6 +107,7 @@ def test_a_count_that_has_just_fallen_is_a_minimum_for_every_reader(ada, rival, 
     assert counts_in(records()) == {(13, "true")}
 
 
+@pytest.mark.soak
 def test_the_mark_is_the_same_for_any_period_and_however_old_the_count_is(site, ada, rival):
     # Further east, a period that ends today is already over at night, and shows an average.
     site.run("UPDATE users SET time_zone = 'America/Los_Angeles'")
@@ -130,6 +131,7 @@ def test_a_count_of_an_earlier_release_has_its_mark_at_once(site, rival, records
     assert site.run("SELECT bool_or(is_minimum) FROM domain_activity WHERE rules > 1") == [(True,)]
 
 
+@pytest.mark.soak
 def test_a_count_keeps_the_time_of_its_check_until_the_next_one_is_counted(site, rival, records):
     rival.runs(20, days(-300), by=OAK)
     rival.runs(30, days(-4), by="AR02", name="Agency")
@@ -154,6 +156,7 @@ def run_rare_ads(rival, steady):
     rival.checked(0)
 
 
+@pytest.mark.soak
 def test_days_that_lack_rarely_shown_ads_are_minimums_and_have_no_average(ada, rival):
     run_rare_ads(rival, steady=10)
     past = f"?from={rival.day(-120)}&to={rival.day(-91)}"

@@ -16,6 +16,7 @@ def texts(response: TestResponse, selector: str) -> list[str]:
     return [tag.get_text() for tag in BeautifulSoup(response.text, "lxml").select(selector)]
 
 
+@pytest.mark.quick_cases("oak.example?colours=red|green")
 @pytest.mark.parametrize(
     "link",
     [
@@ -52,6 +53,7 @@ def test_compare_gives_each_link_one_column(site: Site) -> None:
     assert (columns, "fir.example may be part of the link" in note) == (["oak.example"], True)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("typed", "watched"), [(LINKS, ["fir.example", "oak.example"]), (DOUBTFUL, [])]
 )
@@ -62,6 +64,7 @@ def test_no_part_of_a_link_is_watched(site: Site, typed: str, watched: list[str]
     assert ("may be part of the link" in response.text) is (typed == DOUBTFUL)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("query", ["country=DE", "place=%2Fsale", "on=2024-03-01"])
 def test_the_list_of_every_ad_refuses_a_filter_that_it_lacks(site: Site, query: str) -> None:
     site.store(a_fetch(), ads=[an_ad(1)])
@@ -72,6 +75,7 @@ def test_the_list_of_every_ad_refuses_a_filter_that_it_lacks(site: Site, query: 
     assert f'href="{ADDRESS}?{query.replace("%2F", "/")}#ads"' in page.text
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("path", ["", "/ads", "/ads.csv"])
 def test_an_invalid_filter_is_named(site: Site, path: str) -> None:
     site.store(a_fetch(), ads=[an_ad(1)])
@@ -87,6 +91,7 @@ def test_an_invalid_filter_is_named(site: Site, path: str) -> None:
         assert (page.status_code, message in page.text) == (400, True), query
 
 
+@pytest.mark.proof
 def test_a_domains_page_names_a_filter_that_only_the_list_has(site: Site) -> None:
     site.store(a_fetch(), ads=[an_ad(1)])
 
@@ -99,6 +104,7 @@ def test_a_download_refuses_a_past_day(site: Site) -> None:
     assert "cannot look back" in site.visitor().get(f"{ADDRESS}/ads.csv?on=2024-03-01").text
 
 
+@pytest.mark.proof
 def test_only_an_operators_click_checks_a_domain_that_is_up_to_date(site: Site) -> None:
     site.store(a_fetch(), ads=[an_ad(1)])
     key = site.services.keys.create(OPERATOR.id, "script", may_request=True)

@@ -22,6 +22,8 @@ from tests.support.archives.emulated import advertiser_of
 from tests.support.site import ADA, BOB, OPERATOR, send
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 FORM, PAGE = "/search/archive", "/search?q=Bluebird"
 BAKERY = advertiser_of("bluebird-bakery.example")
 
@@ -75,7 +77,7 @@ def test_search_offers_the_archive_and_each_suggestion_can_be_checked(site, work
     assert ada.get(PAGE).text.count(" ads stored") == 2
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("HALFMOON Boots Ltd.")
 @pytest.mark.parametrize("name", ["Halfmoon Boots", "HALFMOON Boots Ltd.", "Half Moon"])
 def test_the_name_of_a_company_leads_to_its_domain(site, worker, name):
     ada = site.signed_in()
@@ -92,7 +94,6 @@ def test_the_name_of_a_company_leads_to_its_domain(site, worker, name):
     assert "Ask again" not in page
 
 
-@pytest.mark.proof
 def test_an_answer_is_shared_but_shown_only_to_those_who_asked(site, worker):
     bob = site.signed_in(BOB)
     ask(site.signed_in())
@@ -125,6 +126,7 @@ def test_a_person_takes_a_waiting_search_out_of_the_bulk_pool(site, worker):
     assert pools(site) == ["interactive"]
 
 
+@pytest.mark.quick
 def test_so_does_a_person_who_waits_for_the_commit_of_that_search(site):
     ada = site.signed_in()
 
@@ -192,7 +194,7 @@ def test_a_text_that_is_no_name_is_refused(site):
         assert (answer.status_code, "2 to 100 characters" in answer.text) == (400, True)
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("bad_request_400-The search failed", "unavailable_503-It will be repeated")
 @pytest.mark.parametrize(
     ("fault", "sentence"),
     [
@@ -223,7 +225,7 @@ def test_a_failure_is_shown_beside_the_older_answer(site, worker, fault, sentenc
     assert sentence not in ada.get(PAGE).text
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_names_stay_text_and_a_cut_list_says_so(site, worker):
     for number in range(SUGGESTION_LIMIT + 1):
         new = NewAd(domain="x.example", advertiser=f'"><img src=wren{number}>', headline="Hats")
@@ -272,6 +274,7 @@ def test_searches_go_after_a_month_or_with_the_account(site, worker):
     assert worker.emulator.requests == []
 
 
+@pytest.mark.quick
 def test_a_program_requests_suggestions_and_polls_them(site, worker):
     site.run(
         "INSERT INTO api_keys (user_id, name, prefix, key_hash, may_request)"

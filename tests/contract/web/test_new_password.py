@@ -14,6 +14,8 @@ from tests.contract.web.test_lists import words
 from tests.support.routes import FEED, KEY, store_examples
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, send
 
+pytestmark = pytest.mark.proof
+
 NEW = "eleven quiet otters"
 STOLEN = {"key", "feed", "CSV link", "webhook"}
 KEPT = {"report link", "mail", "Bob's key", "Bob's webhook"}
@@ -68,6 +70,7 @@ def form(site, request):
     return site.visitor(), link_in(shown.text), link_in(shown.text)
 
 
+@pytest.mark.quick_cases("reset")
 def test_the_form_as_it_opens_revokes_the_secrets_and_says_so(working, form):
     browser, page, target = form
     assert working() == STOLEN | KEPT
@@ -79,7 +82,6 @@ def test_the_form_as_it_opens_revokes_the_secrets_and_says_so(working, form):
     assert words(browser.get(done.location), "#note") == SUMMARY
 
 
-@pytest.mark.proof
 def test_clearing_the_box_keeps_the_secrets(working, form):
     browser, page, target = form
 
@@ -89,7 +91,6 @@ def test_clearing_the_box_keeps_the_secrets(working, form):
     assert words(browser.get(done.location), "#note") == ""
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("boxes", [{}, {"revoke": "on"}])
 def test_a_rejected_form_revokes_nothing_and_keeps_the_choice(working, form, boxes):
     browser, page, target = form
@@ -99,7 +100,6 @@ def test_a_rejected_form_revokes_nothing_and_keeps_the_choice(working, form, box
     assert (ticked_boxes(rejected), working()) == (boxes, STOLEN | KEPT)
 
 
-@pytest.mark.proof
 def test_a_first_password_ends_nothing(site, working):
     site.run("UPDATE users SET password_hash = :hash WHERE id = :id", hash=INVITED, id=ADA.id)
     browser, link = site.visitor(), f"/password/{site.services.links.create(ADA.id)}"
@@ -122,7 +122,6 @@ def test_rehashing_at_a_sign_in_ends_nothing(site, working):
     assert (elsewhere.get("/account").status_code, working()) == (200, STOLEN | KEPT)
 
 
-@pytest.mark.proof
 def test_rehashing_does_not_bring_back_a_password_that_was_changed_meanwhile(site):
     users, email = site.services.users, EmailAddress(ADA.email)
     signing_in = users.by_email(email)
@@ -133,7 +132,6 @@ def test_rehashing_does_not_bring_back_a_password_that_was_changed_meanwhile(sit
     assert users.by_email(email).password_hash == "the new password's hash"
 
 
-@pytest.mark.proof
 def test_taking_over_the_demos_account_revokes_its_secrets(site, working):
     owner, action = (
         EmailAddress("owner@mail.example"),

@@ -88,7 +88,6 @@ def feed_of(site):
     return f"/watch/{site.services.visits.note(ADA.id).feed}.json"
 
 
-@pytest.mark.quick
 def test_a_warning_is_first_at_every_door_however_many_ads_and_domains(site, ada):
     store_warning(site)
     store_many(site, 60)
@@ -106,7 +105,6 @@ def test_a_warning_is_first_at_every_door_however_many_ads_and_domains(site, ada
     assert site.visitor().get(f"{ADDRESS}/new.json").json["items"][1]["title"] == "1 new ad"
 
 
-@pytest.mark.quick
 def test_what_a_page_leaves_out_is_counted_and_on_the_next(site, ada):
     store_many(site, 51, Kind.TAKEN_DOWN)
 
@@ -188,6 +186,7 @@ def test_lists_come_worst_first_and_each_links_its_rest(site, ada):
     assert site.signed_in(BOB).get(more["href"]).status_code == 404
 
 
+@pytest.mark.soak
 def test_a_stranger_who_pays_and_uses_the_brand_has_one_row(site, ada):
     store_suspects(site)
     site.run("UPDATE brand_ads SET is_new = true, found_at = now()")
@@ -202,6 +201,7 @@ def test_a_stranger_who_pays_and_uses_the_brand_has_one_row(site, ada):
     assert any(f"1 ad for {DOMAIN}, and uses “" in row for row in rows)
 
 
+@pytest.mark.soak
 def test_a_brand_finding_ranks_between_somebody_else_and_a_takedown(site, ada):
     store_suspects(site)
     site.run("UPDATE brand_ads SET is_new = true, found_at = now()")
@@ -226,6 +226,7 @@ def test_a_brand_finding_ranks_between_somebody_else_and_a_takedown(site, ada):
     assert rows_of(page_of(ada)) == []
 
 
+@pytest.mark.soak
 def test_a_glance_loses_nothing_and_marking_only_what_was_shown(site, ada):
     store_event(site.engine, DOMAIN, Kind.NEW_ADS, days_ago=6, ads=2)
     store_event(site.engine, DOMAIN, Kind.NEW_ADS, days_ago=8, ads=100)
@@ -266,6 +267,7 @@ def test_a_made_up_position_marks_nothing_that_has_yet_to_happen(site, ada):
     assert ada.get("/?since=9999-12-31").status_code == 200
 
 
+@pytest.mark.soak
 def test_since_a_day_counts_the_same_at_every_door_and_says_when_tracking_began(site, ada):
     site.store(a_fetch(), ads=[an_ad(2)], count=1)
     store_event(site.engine, DOMAIN, Kind.NEW_ADS, days_ago=15, ads=40, is_news=False)

@@ -111,6 +111,7 @@ def test_the_file_has_each_offer_once_with_its_state_and_values(ada):
     assert sale["first_shown"] == str(archive_day(ago(3)))
 
 
+@pytest.mark.soak
 def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
     page = "/lists/5"
 
@@ -127,6 +128,7 @@ def test_the_page_shows_the_domains_side_by_side_the_events_and_the_offers(ada):
     assert FORMULA in texts(ada, page, ".offers a")
 
 
+@pytest.mark.soak
 def test_an_earlier_period_knows_nothing_of_what_came_later(site, ada):
     key = site.services.keys.create(ADA.id, "test", may_request=False)
     period = {"from": archive_day(ago(120)), "to": archive_day(ago(60))}
@@ -143,6 +145,7 @@ def test_an_earlier_period_knows_nothing_of_what_came_later(site, ada):
     assert (found["first_day"], found["warning"]) == (str(period["from"]), None)
 
 
+@pytest.mark.soak
 def test_an_offer_is_not_called_new_until_the_older_ads_are_read_and_the_page_says_more_may_follow(
     site, ada
 ):
@@ -156,6 +159,7 @@ def test_an_offer_is_not_called_new_until_the_older_ads_are_read_and_the_page_sa
     assert "more may follow" in ada.get("/lists/5").text
 
 
+@pytest.mark.soak
 def test_an_open_page_learns_that_reading_has_ended(site, ada):
     def poll():
         page = BeautifulSoup(ada.get("/lists/5").text, "lxml")
@@ -188,7 +192,6 @@ def test_a_new_list_already_has_the_styles_of_the_overview_that_an_update_brings
     assert styles() == before
 
 
-@pytest.mark.quick
 def test_a_wrong_period_is_explained(site, ada):
     today = archive_today()
     reversed_days = f"from={today}&to={today - timedelta(days=1)}"
@@ -227,6 +230,7 @@ def test_a_secret_address_works_until_it_is_replaced_or_its_owner_leaves(site, a
     assert [load(one).status_code for one in (new, bobs)] == [404, 404]
 
 
+@pytest.mark.soak
 def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
     payer = {"advertiser_id": f"AR{9:020}", "first_shown": ago(300), "last_shown": ago(0)}
     ads = [ad(900 + number, **payer) for number in range(193)]
@@ -257,6 +261,7 @@ def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
     assert "1 domain is left out" in rows_in(ada.get("/lists/5/offers.csv"))[-1]["warning"]
 
 
+@pytest.mark.soak
 def test_a_new_offer_is_called_so_and_ranks_above_a_new_wording(ada):
     labels = texts(ada, f"/domains/{RIVAL}/history", ".events li")
     send(ada, "/lists/5/watch", "/lists/5")
@@ -267,6 +272,7 @@ def test_a_new_offer_is_called_so_and_ranks_above_a_new_wording(ada):
     assert inbox.index(offer) < inbox.index("oak has a new message: “Wide Feet Welcome”")
 
 
+@pytest.mark.soak
 def test_an_offer_runs_again_when_its_ad_is_resumed(site, ada):
     payer = {"advertiser_id": f"AR{1:020}", "advertiser_name": "oak Ltd"}
     site.run("UPDATE fetches SET finished_at = finished_at - interval '1 day'")
@@ -287,6 +293,7 @@ def test_a_running_offer_has_its_latest_words(site, ada):
     assert [one for one in texts(ada, "/lists/5", ".offers a") if "Resole" in one] == [said]
 
 
+@pytest.mark.ci_cases("1")
 @pytest.mark.parametrize("days", [1, 8])
 def test_a_period_that_ends_on_the_readers_today_ends_on_the_last_day_that_there_is(ada, days):
     today = archive_today()

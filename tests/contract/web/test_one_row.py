@@ -102,6 +102,7 @@ def test_a_cut_stays_one_row_if_only_some_towns_undo_it(rival):
     assert rows == [("Price cut", "4 ads"), ("Price restored", "1 ad")]
 
 
+@pytest.mark.ci_cases("22.50-22.49-0")
 @pytest.mark.parametrize(("was", "now", "among"), [("22.50", "22.49", 0), (60, 20, 219)])
 def test_a_cent_or_one_ad_among_220_leads_nothing_and_sends_nothing(
     site, ada, rival, *, was, now, among
@@ -113,12 +114,14 @@ def test_a_cent_or_one_ad_among_220_leads_nothing_and_sends_nothing(
     assert "cut a price" in texts(ada, "/watch", f"details {ROWS}")[0]
 
 
+@pytest.mark.soak
 def test_the_larger_share_counts_if_few_ads_replace_many(rival):
     play(rival, ("Sofas From £800", -300, -6, 10), ("Sofas From £600", -5, 0, 1), among=90)
 
     assert [event.impact for event in reported(rival)] == [0.25 * 0.1]
 
 
+@pytest.mark.soak
 def test_a_rival_gets_its_three_biggest_rows_and_every_count_agrees(site, ada, rival):
     prices = {"Tents": (80, 72), "Kettles": (19, 29), "Stoves": (50, 35), "Lamps": (40, 32)}
     prices["Mugs"] = "22.50", "22.49"
@@ -137,6 +140,7 @@ def test_a_rival_gets_its_three_biggest_rows_and_every_count_agrees(site, ada, r
     assert texts(ada, "/lists/5", ".more-updates, #further a") == ["Shoes"]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("cuts", "more"), [(20, []), (21, ["1 more update in its History"])])
 def test_a_list_shows_twenty_updates_of_a_rival_and_counts_the_rest(
     site, ada, rival, *, cuts, more
@@ -221,6 +225,7 @@ def test_the_box_of_many_price_changes_leaves_the_table_alone(site, ada, rival):
     assert texts(site.visitor(), link, ".changes, #offers") == table
 
 
+@pytest.mark.soak
 def test_a_report_puts_the_counts_of_a_launch_that_is_over_in_the_past(ada, rival):
     play(rival, ("Good Shoes", -25, -12, 25), among=10, checks=(-30, -20, 0))
 
@@ -231,6 +236,7 @@ def test_a_report_puts_the_counts_of_a_launch_that_is_over_in_the_past(ada, riva
     assert "10 running ads (about 10 before) 25 text" in texts(ada, FORM, ".timelines")[0]
 
 
+@pytest.mark.soak
 def test_a_past_period_does_not_say_now_of_an_offer_that_has_changed_since(ada, rival):
     offers = ("Boots From £210", -20, -6, 3), ("Boots From £179", -5, 0, 3)
     play(rival, *offers, among=10, checks=(-25, -18, -7, 0))
@@ -251,6 +257,7 @@ def test_a_launch_of_videos_takes_no_offer_of_a_text_ad(rival):
     assert [bool(one.nested_rows) for one in reported(rival)] == [False, False]
 
 
+@pytest.mark.soak
 def test_an_ending_waits_for_its_stop_and_stands_under_it(site, ada, rival):
     play(rival, ("Boots From £80", -300, -18, 6), checks=(-18, -9))
     assert next_notice(site) is None
@@ -293,6 +300,7 @@ def test_history_tells_a_stop_once_with_its_endings_beneath(site, ada, rival):
     assert "Boots From £7" in str(news.json), "programs still get the endings"
 
 
+@pytest.mark.ci_cases("unconfirmed")
 @pytest.mark.parametrize("last_day", [-9, -33], ids=["unconfirmed", "before the period"])
 def test_history_keeps_the_endings_of_a_stop_that_it_does_not_show(ada, rival, last_day):
     play(rival, ("Boots From £80", -300, last_day, 16), checks=(last_day - 1, 0))
@@ -303,6 +311,7 @@ def test_history_keeps_the_endings_of_a_stop_that_it_does_not_show(ada, rival, l
     assert "stopped advertising" not in history
 
 
+@pytest.mark.soak
 def test_history_keeps_the_endings_of_an_earlier_stop_beside_a_later_one(ada, rival):
     ads = ("Boots From £80", -300, -63, 16), ("Good Boots", -45, -18, 16)
     play(rival, *ads, checks=(-64, -50, -30, 0))
@@ -332,6 +341,7 @@ def test_an_ending_stands_under_a_takedown(site, rival):
     assert (row.label, row.line.folded_label) == ("Takedown", "1 wording ended with it")
 
 
+@pytest.mark.soak
 def test_an_own_account_that_goes_quiet_beside_another_is_minor(site, ada, rival):
     rival.runs(2, days(-300, -33), by=f"AR{7:020}")
     play(rival, among=10)
@@ -386,6 +396,7 @@ def test_the_roles_in_somebody_elses_list_silence_nothing(site, ada, rival):
     assert len(subjects(site, rival, *change("Tents From", 80, 60))) == 1
 
 
+@pytest.mark.ci_cases("100")
 @pytest.mark.parametrize("among", [10, 100])
 def test_a_cut_that_reaches_its_towns_over_three_checks_is_mailed_once(site, ada, rival, among):
     ads = (
@@ -405,6 +416,7 @@ def test_a_launch_whose_offer_was_mailed_is_not_mailed_again(site, ada, rival):
     assert subject.endswith("now advertises: “40% Off Sandals”")
 
 
+@pytest.mark.soak
 def test_a_message_does_not_wait_where_the_usual_pace_rules_out_a_launch(site, ada, rival):
     ads = ("Summer Styles", -60, -50, 80), ("Winter Collection Arrives", -1, 0, 7)
 
@@ -430,6 +442,7 @@ def test_endings_of_one_day_share_a_row_but_an_unconfirmed_one_reaches_no_client
     assert ["Sandals" in repr(one) for one in reported(rival)] == [False]
 
 
+@pytest.mark.soak
 def test_a_confirmed_row_comes_before_a_bigger_unconfirmed_one(site, ada, rival):
     play(rival, *change("Tents From", 80, 40), *change("Mugs From", 20, 18))
     site.run("UPDATE events SET is_doubted = true WHERE move ->> 'size' = '0.5'")
@@ -437,6 +450,7 @@ def test_a_confirmed_row_comes_before_a_bigger_unconfirmed_one(site, ada, rival)
     assert "Mugs" in next_notice(site).subject
 
 
+@pytest.mark.soak
 def test_a_long_quotation_is_cut_in_the_subject_and_the_count_is_kept(site, ada, rival):
     long = "Family Tents From", " - Light Enough for the Hills - Roomy Enough for a Week at the Sea"
     ads = [(words + long[1], *rest) for words, *rest in change(long[0], 80, 40)]
@@ -446,6 +460,7 @@ def test_a_long_quotation_is_cut_in_the_subject_and_the_count_is_kept(site, ada,
     assert subject.endswith("for the Hills…”, plus 1 more update")
 
 
+@pytest.mark.soak
 def test_a_long_subject_keeps_an_amount_that_comes_last(site, ada, rival):
     long = "Family Tents - Light Enough for the Hills and Roomy Enough for a Week at the Sea"
 
@@ -454,6 +469,7 @@ def test_a_long_subject_keeps_an_amount_that_comes_last(site, ada, rival):
     assert subject.endswith("“Family Tents … 40% Off”")
 
 
+@pytest.mark.soak
 def test_a_stop_is_a_part_of_the_takedown_that_follows_it(site, ada, rival):
     play(rival, ("Good Boots", -300, -18, 6))
     store_event(site.engine, SHOES, Kind.TAKEN_DOWN, ads=6)
@@ -468,6 +484,7 @@ def test_a_stop_is_a_part_of_the_takedown_that_follows_it(site, ada, rival):
     assert "6 of its past ads left" in texts(ada, FORM, ".changes .evidence")[0]
 
 
+@pytest.mark.soak
 def test_a_report_lists_a_single_further_change_instead_of_counting_it(ada, rival):
     goods = {"Tents": 80, "Mugs": 20, "Stoves": 60, "Maps": 14}
     play(rival, *(ad for one, was in goods.items() for ad in change(f"{one} From", was, was // 2)))
@@ -476,6 +493,7 @@ def test_a_report_lists_a_single_further_change_instead_of_counting_it(ada, riva
     assert "further" not in texts(ada, FORM, ".changes")[0]
 
 
+@pytest.mark.ci_cases("1")
 @pytest.mark.parametrize("ads", [1, 2])
 def test_a_mail_only_counts_one_ads_message_after_a_new_offer(site, ada, rival, ads):
     play(rival, ("40% Off All Tents", -5, 0, 1), ("Meet Our Mountain Guides", -3, 0, ads), among=5)

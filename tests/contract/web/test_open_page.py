@@ -19,6 +19,7 @@ def headlines(page):
     return re.findall(r'class="headline">.*<bdi>(.*)</bdi>', page.partition('id="ads"')[2])
 
 
+@pytest.mark.proof
 def test_an_update_keeps_the_filters_and_the_places_of_cards_on_screen(site):
     ads = [an_ad(age, days_shown=age) for age in (1, 50, 51, 52, 53)]
     site.store(a_fetch(CheckState.ACTIVE, id=42), a_fetch(), ads=ads, count=5)
@@ -43,6 +44,7 @@ def test_an_update_keeps_the_filters_and_the_places_of_cards_on_screen(site):
     assert ["The order has changed." in one for one in (free, kept)] == [False, True]
 
 
+@pytest.mark.quick_cases("?shown=earlier")
 @pytest.mark.parametrize("path", ["?shown=earlier", "/ads?shown=earlier"])
 def test_old_ads_and_deleted_pictures_on_screen_are_requested(site, path):
     active, unread, pruned, read = ads = [an_ad(age) for age in (1, 400, 500, 600)]

@@ -185,7 +185,6 @@ def test_remembered_minutes_equal_a_new_count(site):
         assert [sum(found[pool].jobs) for pool in (Pool.BULK, Pool.INTERACTIVE)] == [jobs, 0]
 
 
-@pytest.mark.quick
 def test_workers_show_their_leases_and_only_unused_names_can_be_removed(site, operator, redis_url):
     announce_worker(site, redis_url, Pool.BULK)
     store_jobs(site, 1, "running", holder="bulk.1")
@@ -201,7 +200,6 @@ def test_workers_show_their_leases_and_only_unused_names_can_be_removed(site, op
     assert audited(site) == ["remove consumer"]
 
 
-@pytest.mark.quick
 def test_jobs_are_filtered_paged_and_explained_without_passwords(site, operator):
     store_jobs(site, 1, "dead", error="<i>http://me:hunter2@proxy.example</i> refused")
     store_jobs(site, 51, "queued")
@@ -356,7 +354,6 @@ def test_bad_input_is_refused_and_changes_nothing(site, operator):
     assert audited(site) == []
 
 
-@pytest.mark.quick
 def test_the_overview_names_verdicts_in_words_and_says_what_is_off(site):
     name = "Moss Resale"
     site.run("INSERT INTO advertisers VALUES (:id, :name)", id=ADVERTISER, name=name)

@@ -74,7 +74,8 @@ def main_of(browser, address):
     return re.sub(r'<input type="hidden" name="csrf[^>]*>', "", response.text.partition("<main")[2])
 
 
-@pytest.mark.quick_cases("", "sort=last&all=ads", "sort=newest")
+@pytest.mark.proof
+@pytest.mark.ci_cases("", "format=image", "sort=last&all=ads", "sort=newest")
 @pytest.mark.parametrize("view", VIEWS)
 def test_the_page_is_the_same_as_with_all_ads_whole(browsers, view):
     outlined, whole = (main_of(browser, f"{ADDRESS}?{view}") for browser in browsers)
@@ -82,6 +83,7 @@ def test_the_page_is_the_same_as_with_all_ads_whole(browsers, view):
     assert outlined == whole
 
 
+@pytest.mark.proof
 def test_so_is_an_update_that_keeps_late_rows_in_their_places(browsers):
     address = f"{ADDRESS}/progress?content=old&keep_ads=CR3+CR2+CR8&keep_wordings=CR5+CR9"
 
@@ -96,6 +98,7 @@ def test_these_ads_have_unread_ones(browsers):
     assert "have no preview yet" in page
 
 
+@pytest.mark.proof
 def test_only_what_is_shown_is_read_whole(stored):
     catalogue = Catalogue(stored.engine, window=WINDOW)
     browser = stored.variant(replace(stored.services, catalogue=catalogue)).visitor()

@@ -21,7 +21,6 @@ pytestmark = pytest.mark.proof
 NEW = "eleven quiet otters"
 
 
-@pytest.mark.quick
 def test_a_forgotten_password_is_replaced_with_a_link_that_works_once(site: Site) -> None:
     mails: list[Mail] = []
     mailing = site.variant(replace(site.services, send_mail=mails.append))
@@ -173,7 +172,6 @@ def test_an_operator_leaves_only_if_another_one_can_sign_in(site, other, may_lea
     assert len(site.run("SELECT FROM users")) == 3 - may_leave
 
 
-@pytest.mark.quick
 def test_of_two_operators_who_leave_together_one_stays(site):
     site.run("UPDATE users SET operator = true WHERE id = :id", id=BOB.id)
 

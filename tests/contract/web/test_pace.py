@@ -49,12 +49,14 @@ def test_after_a_block_the_status_says_why_checks_are_slow(site):
     assert "is read more slowly" in site.visitor().get("/status").text
 
 
+@pytest.mark.proof
 def test_a_domain_without_ads_may_have_political_ones(site):
     site.store(a_fetch(CheckState.DONE), count=0)
 
     assert "Political ads are not included" in site.visitor().get(ADDRESS).text
 
 
+@pytest.mark.proof
 def test_an_ad_from_before_the_records_is_not_given_a_first_day(site):
     site.store(a_fetch(CheckState.DONE), ads=[an_ad(1)], count=1)
     site.run("UPDATE domain_advertisers SET first_shown = :floor", floor=RECORDS_BEGIN)
@@ -74,6 +76,7 @@ def in_line(site):
     return lambda: site.run("UPDATE jobs SET admitted = false, needs_permit = true, due_at = now()")
 
 
+@pytest.mark.proof
 def test_a_check_in_line_gives_one_estimate_from_its_place(site, in_line):
     ada, bob = site.signed_in(), site.signed_in(BOB)
     for name in ("a", "b"):
@@ -91,6 +94,7 @@ def test_a_check_in_line_gives_one_estimate_from_its_place(site, in_line):
     assert "No worker is available" in ada.get(ADDRESS).text
 
 
+@pytest.mark.proof
 def test_a_list_and_a_search_by_name_in_line_give_theirs(site, in_line):
     ada, bob = site.signed_in(), site.signed_in(BOB)
     send(bob, f"{ADDRESS}/refresh", ADDRESS)
@@ -106,6 +110,7 @@ def test_a_list_and_a_search_by_name_in_line_give_theirs(site, in_line):
     )
 
 
+@pytest.mark.proof
 def test_the_console_says_whose_the_next_requests_are(site, in_line):
     operator = site.signed_in(OPERATOR)
     send(site.signed_in(BOB), f"{ADDRESS}/refresh", ADDRESS)

@@ -3,6 +3,7 @@
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
 from flask import template_rendered
 from sqlalchemy import text
 
@@ -18,6 +19,7 @@ OTHER = DomainName("other.example")
 HOURS_AGO = a_fetch(finished_at=NOW - timedelta(hours=5))
 
 
+@pytest.mark.proof
 def test_every_change_shows_at_the_next_view(site):
     fetched(site.engine, ad(1), domain=DOMAIN.name)
     lease = lease_of(site.engine, DOMAIN.name)
@@ -42,6 +44,7 @@ def test_every_change_shows_at_the_next_view(site):
         assert shown in browser.get(f"{ADDRESS}?shown=all&all=payers").text
 
 
+@pytest.mark.proof
 def test_a_page_is_rendered_again_only_when_it_would_differ(site):
     site.store(HOURS_AGO, ads=[an_ad(1)], count=1)
     first, rendered = site.services.catalogue.state(DOMAIN), []
@@ -59,6 +62,7 @@ def test_a_page_is_rendered_again_only_when_it_would_differ(site):
         assert len(rendered) == 2
 
 
+@pytest.mark.proof
 def test_nobody_gets_the_view_of_another(site):
     site.join_team(ADA)
     site.join_team(BOB)
@@ -82,6 +86,7 @@ def test_nobody_gets_the_view_of_another(site):
         assert tuple(mark for mark in marks if mark in html) == own
 
 
+@pytest.mark.proof
 def test_writers_do_not_wait_for_each_other_and_a_late_commit_counts(site):
     ads = [an_ad(1), replace(an_ad(2), advertiser_id="AR2")]
     site.store(HOURS_AGO, ads=ads, count=2)

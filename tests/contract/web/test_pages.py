@@ -13,6 +13,8 @@ from ppcfetch.text.comparing.index import build_tsvector
 from tests.support.site import ADDRESS, ADVERTISER, DOMAIN, NAME, Site, a_fetch, an_ad, send
 from web.search.views import SEARCH_AD_LIMIT
 
+pytestmark = pytest.mark.proof
+
 GOOGLE = "Google’s public ad archive (the Ads Transparency Center)"
 
 
@@ -39,6 +41,7 @@ def test_the_search_finds_domains_and_advertisers(site: Site) -> None:
     assert "<bdi>Tents in &lt;<mark>blue</mark>&gt;</bdi>" in page  # the picture may not show it
 
 
+@pytest.mark.quick_cases("\\u202e-Enter a domain")
 @pytest.mark.parametrize(
     ("words", "advice"),
     [
@@ -59,6 +62,7 @@ def test_a_search_without_results_says_what_to_do(site: Site, words: str, advice
     assert "<script>alert" not in answer.text
 
 
+@pytest.mark.quick
 def test_an_advertiser_has_a_page_with_its_domains(site: Site) -> None:
     site.store(a_fetch(), ads=[an_ad(1), an_ad(2, first_shown=None)])
     site.store(a_fetch(id=40, domain=DomainName("xn--bcher-kva.example"), found=17))
@@ -150,6 +154,7 @@ def test_the_status_page_says_whether_checks_work(
     assert "secret" not in page
 
 
+@pytest.mark.quick
 def test_people_are_told_where_to_write(site: Site) -> None:
     named = site.variant(contact="mailto:ads@shop.example").visitor()
 
@@ -203,6 +208,7 @@ def test_every_page_says_whether_its_data_is_invented(site: Site, path: str) -> 
     assert f"<span>Data: {GOOGLE}</span>" in real
 
 
+@pytest.mark.quick
 def test_the_last_verification_of_the_archive_is_shown(site: Site) -> None:
     check = ProbeResult("order", "first page", "last shown first", "100 ads", holds=True, breaks="")
     before = site.visitor().get("/about/data").text
@@ -246,6 +252,7 @@ def test_search_engines_find_domains_with_ads_and_skip_forms_and_filters(site: S
         assert f"Disallow: {path}\n" in text
 
 
+@pytest.mark.quick
 def test_the_chosen_colours_are_part_of_the_page(site: Site) -> None:
     browser = site.visitor()
     browser.set_cookie("theme", "dark")
@@ -255,6 +262,7 @@ def test_the_chosen_colours_are_part_of_the_page(site: Site) -> None:
     assert '<html lang="en">' in browser.get("/").text
 
 
+@pytest.mark.quick
 def test_the_status_page_tells_which_checks_are_paused(site):
     site.run("INSERT INTO workers VALUES ('bulk.1', 'p', 'infinity')")
     for pool, sentence in (("bulk", "look-ups are paused"), ("interactive", "Checks are paused")):
@@ -262,7 +270,7 @@ def test_the_status_page_tells_which_checks_are_paused(site):
         assert sentence in site.visitor().get("/status").text
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_search_does_not_quote_its_limit_as_a_total(site: Site) -> None:
     ads = [an_ad(number) for number in range(SEARCH_AD_LIMIT + 1)]
     site.store(a_fetch(), ads=ads, count=len(ads))

@@ -32,6 +32,7 @@ def test_other_wrong_addresses_keep_their_errors(site: Site) -> None:
     assert visitor.post(f"{ADDRESS}/").location is None
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("is_public", [True, False])
 def test_only_the_visitor_who_typed_a_subdomain_is_told_and_only_once(
     site: Site, *, is_public: bool
@@ -49,12 +50,14 @@ def test_only_the_visitor_who_typed_a_subdomain_is_told_and_only_once(
         assert NOTE not in visitor.get(ADDRESS).text
 
 
+@pytest.mark.proof
 def test_another_spelling_of_the_same_site_needs_no_note(site: Site) -> None:
     for typed in (f"WWW.{DOMAIN}.", "bücher.example", "shop.github.io", "AR" + "1" * 20):
         response = site.visitor().get("/search", query_string={"q": typed})
         assert (response.status_code, response.headers.get("Set-Cookie")) == (303, None)
 
 
+@pytest.mark.proof
 def test_a_form_cannot_pass_on_a_note_that_the_site_did_not_write(site: Site) -> None:
     response = send(site.signed_in(), f"{ADDRESS}/refresh", ADDRESS, visit="yes", note="Hello")
 

@@ -23,6 +23,7 @@ def _banners(site):
         site.say(ad, source=None, picture_text=words, look=7)
 
 
+@pytest.mark.quick_cases("2")
 @pytest.mark.parametrize("window", [2, 99])
 def test_wordings_count_and_mark_them(site, window):
     catalogue = Catalogue(site.engine, window=window)
@@ -40,6 +41,7 @@ def test_wordings_count_and_mark_them(site, window):
     assert api["words_known"] == 4
 
 
+@pytest.mark.proof
 def test_downloads_have_them_as_text_in_the_last_column(site):
     table, lines = (
         site.visitor().get(f"{ADDRESS}/ads.{ending}", buffered=True).text.splitlines()

@@ -2,12 +2,15 @@
 
 import hashlib
 
+import pytest
+
 from tests.support.site import Site, a_fetch, an_ad
 from web.http.responses import YEAR_SECONDS
 
 BODY = b"RIFF....WEBPVP8 "
 
 
+@pytest.mark.proof
 def test_a_picture_is_sent_as_it_is_stored_and_kept_for_a_year(site: Site) -> None:
     digest = hashlib.sha256(BODY).digest()
     site.store(a_fetch(), ads=[an_ad(1)], count=1)

@@ -140,7 +140,7 @@ def recoveries(values, *, on):
     return test
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_each_alert_fires_in_its_situation_and_none_while_all_is_well(
     situation: Situation, site: Site, redis_url: str, tmp_path: Path
 ) -> None:

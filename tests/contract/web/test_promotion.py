@@ -15,6 +15,8 @@ from ppcfetch.operations.imports import cancel_imported_checks, read_imported_ch
 from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
 
+pytestmark = pytest.mark.proof
+
 TERMS = "SELECT payer, task, max_searches, due_at, attempts, error FROM jobs"
 AT_A_PROVIDER = "INSERT INTO quota (source) VALUES ('serpapi')"
 SHOPS = [DomainName(f"shop-{number}.example") for number in range(6)]
@@ -79,6 +81,7 @@ def test_opening_the_page_promotes_its_check(site, user, reason, owner):
     assert "every 15s" not in site.signed_in(user).get(ADDRESS).text
 
 
+@pytest.mark.quick
 def test_a_visit_keeps_payer_task_ceiling_and_backoff(site):
     queue(site, owner=BOB.id)
     site.run(AT_A_PROVIDER)
@@ -94,7 +97,7 @@ def test_a_visit_keeps_payer_task_ceiling_and_backoff(site):
     assert (pools(site), site.run(TERMS)) == (["interactive"], before)
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("at a limit")
 @pytest.mark.parametrize(
     "change",
     [
@@ -137,6 +140,7 @@ def test_two_who_open_a_page_at_once_both_want_its_check(site):
     assert pools(site) == ["interactive"]
 
 
+@pytest.mark.quick
 def test_the_pages_of_a_long_check_of_others_use_up_no_allowance(site):
     queue(site, SHOPS[:2])
     visit(site, domain=SHOPS[0])
@@ -155,7 +159,7 @@ def test_the_pages_of_a_person_s_own_list_count_once_if_they_promote_its_check(s
     assert site.services.catalogue.read(pages_read, ADA.id) == 3
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("checks_at_once-visit")
 @pytest.mark.parametrize("press", [visit, post])
 @pytest.mark.parametrize("limit", ["checks_at_once", "pages_per_day"])
 def test_beyond_a_limit_a_check_stays_in_bulk_and_its_page_says_why(site, limit, press):
@@ -176,6 +180,7 @@ def test_beyond_a_limit_a_check_stays_in_bulk_and_its_page_says_why(site, limit,
     assert set(pools(site)) == {"interactive"}
 
 
+@pytest.mark.quick_cases("visit-1")
 @pytest.mark.parametrize(("press", "cancelled"), [(visit, 1), (post, 0)])
 def test_only_a_button_keeps_a_list_from_stopping_its_check(site, press, cancelled):
     list_id = site.services.lists.create(ADA.id, "Shops", [DOMAIN])
@@ -206,7 +211,6 @@ def test_calling_off_a_repeated_import_spares_what_others_want(site):
     assert submits(site, domain=unwanted)
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("found", [0, 100])
 def test_a_check_that_is_called_off_keeps_the_ads_and_is_no_stop(site, found):
     site.store(a_fetch(finished_at=NOW - timedelta(days=2)), ads=[an_ad(3)], count=1)

@@ -7,6 +7,7 @@ from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, OPERATOR, a_fetch, an_ad
 
 
+@pytest.mark.proof
 def test_the_demo_does_not_claim_that_a_real_domain_has_no_ads(site):
     demo, path = site.variant(invented=True), "/domains/boots.com"
     site.store(a_fetch(id=40), ads=[an_ad(1)], count=1)
@@ -47,6 +48,7 @@ def test_the_status_says_when_it_has_stopped_counting(site):
     assert "Waiting or running 10,000+" in words(site.visitor().get("/status"))
 
 
+@pytest.mark.proof
 def test_the_list_of_a_disabled_account_is_offered_only_to_its_team_and_watchers(site):
     lists = site.services.lists
     list_id = lists.create(BOB.id, "Cheap pills")

@@ -43,8 +43,8 @@ def test_ipv4_visitors_of_a_dual_stack_socket_are_counted_by_their_own_address(s
     assert attempts(site, 1, "::ffff:198.51.100.7") + attempts(site, 1, "192.0.2.1") == [422, 429]
 
 
+@pytest.mark.quick_cases("/register")
 @pytest.mark.parametrize("path", ["/login", "/register"])
-@pytest.mark.quick
 def test_a_person_over_the_limit_keeps_the_form_and_reads_when_to_try_again(
     site: Site, path: str
 ) -> None:

@@ -37,6 +37,7 @@ def sentences(site, span=None, viewer=None, **options):
         return [str(describe(event)) for event in with_details(connection, events)]
 
 
+@pytest.mark.proof
 def test_verdicts_apply_when_events_are_read(site):
     store(site, Kind.NEW_ADS, THEIRS, days_ago=2)
     store(site, Kind.NEW_ADS, THEIRS, ads=2)
@@ -115,6 +116,7 @@ def test_ads_that_are_back_stand_for_the_advertisers_that_returned_with_them(sit
     assert others == [back, "4 new ads"]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("days_away", "fetch_id"), [(30, 1), (0, 2)])
 def test_an_advertiser_with_a_pause_of_its_own_is_told_apart(site, days_away, fetch_id):
     today = archive_today()
@@ -128,6 +130,7 @@ def test_an_advertiser_with_a_pause_of_its_own_is_told_apart(site, days_away, fe
     ]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("kind", "columns"),
     [
@@ -144,6 +147,7 @@ def test_among_somebody_else_the_latest_newcomer_leads(site, kind, columns):
     assert sentences(site, viewer=ADA.id)[0] == "Somebody else pays: Summit Resale, 1 ad"
 
 
+@pytest.mark.proof
 def test_positions_select_news_and_days_also_the_past(site):
     store(site, Kind.NEW_ADS, days_ago=1)
     seen = site.services.catalogue.read(read_last_position)
@@ -157,6 +161,7 @@ def test_positions_select_news_and_days_also_the_past(site):
     ]
 
 
+@pytest.mark.proof
 def test_summing_in_the_database_changes_no_sentence(site):
     store(site, Kind.ADVERTISER_ACTIVE, THEIRS, days_ago=3)
     for days in range(4):

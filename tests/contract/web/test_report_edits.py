@@ -71,6 +71,7 @@ def test_a_link_keeps_its_edits_and_the_evidence_stays_beneath(site, ada):
     assert texts(client, plain, ".report") == before
 
 
+@pytest.mark.soak
 def test_any_row_can_lead_and_is_then_listed(site, ada):
     link = link_of(ada, lead=row_key(ada.get(FORM), "Wide Feet"))
 
@@ -96,6 +97,7 @@ def test_only_editors_change_what_lasts_and_an_open_form_undoes_nothing(site, ad
     assert "oak" in texts(bob, FORM, ".timelines h3 bdi")
 
 
+@pytest.mark.ci_cases("mistake1-mended1")
 @pytest.mark.parametrize(
     ("mistake", "mended"),
     [({"title": "x" * 101}, {"title": ""}), ({"rival": "no.example"}, {"rival": RIVAL})],
@@ -136,6 +138,7 @@ def test_an_ad_and_the_charts_can_be_left_out(site, ada):
     assert texts(site.visitor(), link, ".moves .headline, .levels, .tally") == others != []
 
 
+@pytest.mark.soak
 def test_typed_words_have_limits(ada):
     page = ada.get(FORM)
     row = f"words:{row_key(page, 'Wool Socks')}"
@@ -161,6 +164,7 @@ def test_a_reworded_row_loses_a_hidden_name_and_goes_with_its_evidence(site, ada
     assert "sells for less" not in client.get(link).text
 
 
+@pytest.mark.soak
 def test_any_offer_can_be_found_and_its_pin_follows_a_new_price(site, ada):
     store_shop(site, *RANGE[:-1], ("Sofas From £139", 90, 2))
     earlier = link_of(ada)

@@ -80,6 +80,7 @@ def test_an_upload_keeps_the_report_that_was_shown(ada):
     assert len(page.select(".rivals [checked]")) == 2
 
 
+@pytest.mark.soak
 def test_choices_that_were_not_yet_shown_survive_an_upload(ada):
     unsaved = {"comment": "Not shown yet", "rival": ["oak.example"]}
 
@@ -112,6 +113,7 @@ def test_only_what_can_be_seen_is_kept_and_it_stands_on_white(ada):
     assert (b"Private Person" in file, b"Private" in sent, b"<script>" in sent) == (1, 0, 0)
 
 
+@pytest.mark.ci_cases("SVG", "none")
 @pytest.mark.parametrize(
     ("make", "reason"),
     [

@@ -117,6 +117,7 @@ def test_it_names_no_rival_unless_one_is_ticked(site):
             assert (str(RIVAL) in page.text, "unread" in page.text) == (bool(ticked), False)
 
 
+@pytest.mark.soak
 def test_sender_and_comment_stay_text(site):
     form = {"sender": " <b>Fir\0</b>\n& Co\u202e", "comment": "<script>{{7*7}}\r\n100% %(x)s"}
 
@@ -248,6 +249,7 @@ def test_a_link_that_has_ended_says_so(site, end):
     assert str(DOMAIN) not in response.text
 
 
+@pytest.mark.soak
 def test_a_wrong_choice_is_explained(site):
     ada = site.signed_in()
     for wrong, reason in (

@@ -81,6 +81,7 @@ def test_the_button_stops_a_check_when_nobody_else_requested_it(site: Site) -> N
     assert "data-refresh" not in stopped
 
 
+@pytest.mark.ci_cases("command")
 @pytest.mark.parametrize("reason", ["import", "schedule", "command"])
 def test_a_check_that_no_person_requested_can_be_requested_as_well(site: Site, reason: str) -> None:
     site.store(a_fetch(CheckState.ACTIVE, reason=CheckReason(reason), asked_by=None, pages=0))

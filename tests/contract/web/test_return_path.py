@@ -73,6 +73,7 @@ def test_a_button_pressed_after_the_session_ended_leads_back_after_signing_in(si
     assert answer.location == f"/login?next={STALE}?format%3Dvideo"
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("sender", "leads_to"),
     [
@@ -103,6 +104,7 @@ def test_a_refused_form_leads_back_to_its_page_which_says_why_once(
         assert WHY in answer.text
 
 
+@pytest.mark.proof
 def test_a_link_that_excel_has_followed_without_cookies_opens_for_a_signed_in_user(site):
     sign_in_page = site.visitor().get("/lists?page=2").location
     ada = site.signed_in()

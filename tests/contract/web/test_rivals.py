@@ -35,7 +35,6 @@ def roles_of(site, list_id):
     return [one.name for one in roles.clients], [one.name for one in roles.rivals]
 
 
-@pytest.mark.quick
 def test_the_form_takes_clients_and_rivals_and_asks_only_about_clients(site, ada):
     pasted = {"name": "Shop", "domains": f"https://www.{CLIENT}/a", "rivals": f"{RIVAL}, {CLIENT}"}
     preview = BeautifulSoup(send(ada, "/lists/preview", "/lists/new", **pasted).text, "lxml")
@@ -95,7 +94,6 @@ def test_neither_a_card_nor_a_watch_changes_a_role_in_a_list(site, ada):
     assert (roles_of(site, 5), to_decide(ada)) == (([CLIENT], []), [CLIENT])
 
 
-@pytest.mark.quick
 def test_adding_a_client_as_a_rival_keeps_its_role_and_the_preview_says_so(site, ada):
     store_list(site, CLIENT)
     fields = {"list": "5", "rivals": f"{CLIENT} {RIVAL}"}
@@ -107,6 +105,7 @@ def test_adding_a_client_as_a_rival_keeps_its_role_and_the_preview_says_so(site,
     assert roles_of(site, 5) == ([CLIENT], [RIVAL])
 
 
+@pytest.mark.ci_cases("Client,Competitor 1\\nshop.example,tern.example-rivals")
 @pytest.mark.parametrize("field", ["domains", "rivals"])
 @pytest.mark.parametrize(
     "table",
@@ -153,6 +152,7 @@ def test_watched_names_the_lists_that_are_checked_automatically(site, ada):
     assert watched()[-2:] == ["Weekly 18", "Show more"]
 
 
+@pytest.mark.ci_cases("answers5-asked_about5-/watch")
 @pytest.mark.parametrize("path", [f"/domains/{RIVAL}/watch", "/watch"])
 @pytest.mark.parametrize(
     ("answers", "asked_about"),

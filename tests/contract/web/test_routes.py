@@ -16,6 +16,8 @@ from tests.support.site import ADDRESS, ADVERTISER, Site, token_in
 from tests.support.tiers import sample
 from web.http.permissions import PUBLIC, SIGNED_IN
 
+pytestmark = pytest.mark.proof
+
 HOSTILE = (
     "_external=1&_scheme=javascript&_anchor=x&_method=POST&_host=evil.example&endpoint=x",
     "domain=x&fetch_id=x&advertiser_id=x&creative_id=x&self=x&next=//evil.example",
@@ -98,20 +100,7 @@ def assert_as_its_row_says(site: Site, route: Route) -> None:
     assert changed == (route.changes or route.notes), route
 
 
-@pytest.mark.quick_cases(
-    "accounts.change_password",
-    "accounts.send_register",
-    "accounts.send_sign_in",
-    "accounts.send_sign_out",
-    "accounts.sign_out_others",
-    "address.confirm",
-    "api.look_up",
-    "api.read_all",
-    "api.read_all_of_advertiser",
-    "api.request_advertiser_check",
-    "api.request_check",
-    "assistants.serve",
-)
+@pytest.mark.quick_cases("assistants.serve")
 @pytest.mark.parametrize("name", WRITING)
 def test_a_route_changes_what_its_row_says_and_only_for_those_who_may(
     site: Site, name: str
@@ -119,13 +108,11 @@ def test_a_route_changes_what_its_row_says_and_only_for_those_who_may(
     assert_as_its_row_says(site, ROUTES[name])
 
 
-@pytest.mark.proof
 def test_the_other_routes_change_nothing_and_answer_only_those_who_may(site: Site) -> None:
     for name in sorted(ROUTES.keys() - WRITING):
         assert_as_its_row_says(site, ROUTES[name])
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("name", [name for name in WRITING if not ROUTES[name].is_private])
 def test_the_answer_to_a_visitors_form_is_stored_nowhere(site: Site, name: str) -> None:
     answer = use(site.visitor(), ROUTES[name])
@@ -155,7 +142,6 @@ def crawl(browser: FlaskClient) -> set[str]:
     return seen
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("signed_in", sample([True], soak=[False, True]))
 def test_opening_pages_changes_no_row_and_publishes_nothing(
     site: Site, redis_url: str, *, signed_in: bool
@@ -177,7 +163,6 @@ def test_opening_pages_changes_no_row_and_publishes_nothing(
     assert published(redis_url) == messages
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("query", HOSTILE)
 def test_no_query_string_breaks_a_page_or_steers_where_it_leads(site: Site, query: str) -> None:
     paths = [route.address.partition("?")[0] for route in PAGES]

@@ -92,6 +92,7 @@ def test_a_page_and_a_report_say_that_ads_can_be_hidden(ada):
         assert HIDES_ADS in texts(ada, address, part)[0]
 
 
+@pytest.mark.soak
 def test_every_rival_has_the_same_facts_in_the_list_and_the_report(site, ada):
     check = day(archive_day(ago(60)))
     stop = day_in_words(archive_day(ago(18)), archive_today())
@@ -116,6 +117,7 @@ def test_every_rival_has_the_same_facts_in_the_list_and_the_report(site, ada):
     assert len(axes) == 1
 
 
+@pytest.mark.soak
 def test_programs_get_running_ads_beside_the_30_days(site, ada):
     site.services.watches.add(ADA.id, DomainName(STOPPED))
     files = (rows_in(ada.get(path)) for path in ("/lists/5/domains.csv", "/watch.csv"))
@@ -150,6 +152,7 @@ def test_nothing_is_drawn_from_an_incomplete_first_check(site):
     assert (record["running_ads"], record["is_running_ads_minimum"]) == (9, True)
 
 
+@pytest.mark.soak
 def test_the_eleventh_domain_is_on_the_next_page_and_old_periods_have_no_figures(site, ada):
     site.services.lists.add(5, ADA.id, [DomainName(f"a{n}.example") for n in range(7)])
     old = f"from={archive_today() - timedelta(600)}&to={archive_today() - timedelta(570)}"
@@ -160,6 +163,7 @@ def test_the_eleventh_domain_is_on_the_next_page_and_old_periods_have_no_figures
     assert set(texts(ada, f"/lists/5?{old}", ".tally")) == {"No figures"}
 
 
+@pytest.mark.soak
 def test_a_past_period_orders_and_scales_by_its_averages(ada):
     last = archive_day(ago(30))
     address = f"/lists/5?from={last - timedelta(29)}&to={last}"
@@ -187,6 +191,7 @@ def test_a_period_is_over_once_the_readers_own_date_has_passed_it(ada, site, *, 
     assert ("on average" in tally) is is_over
 
 
+@pytest.mark.soak
 def test_a_page_says_once_what_the_second_number_is(ada):
     first, last = (day(archive_today() - timedelta(days)) for days in (59, 30))
 

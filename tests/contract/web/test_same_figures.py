@@ -213,6 +213,7 @@ def check_chart(reader, domain):
     return days
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("seed", range(sample(2, soak=20)))
 def test_the_page_the_files_and_the_api_agree(site, seed):
     store_market(site, seed)
@@ -253,6 +254,7 @@ def test_a_row_says_how_much_is_known_about_its_offers(reader):
     assert rows["never.example"]["words_known"] is None
 
 
+@pytest.mark.soak
 def test_only_the_figures_of_a_period_need_one(reader):
     with_period, without = reader.api(f"/lists/5?to={archive_today()}"), reader.api("/lists/5")
 
@@ -276,6 +278,7 @@ def test_only_the_figures_of_a_period_need_one(reader):
     assert (with_period.json["first_day"], without.json["first_day"]) == (first, None)
 
 
+@pytest.mark.soak
 def test_a_domain_whose_offers_are_left_out_has_its_averages_but_no_word_on_offers(site, reader):
     fillers = [DomainName(f"a{number}.example") for number in range(MAX_COMPARED - 2)]
     site.services.lists.add(5, ADA.id, fillers)

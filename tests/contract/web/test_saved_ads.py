@@ -57,7 +57,6 @@ def test_an_ad_is_saved_with_a_note_that_stays_text_and_is_changed_and_removed(s
     assert (notes(ada), kept(site)) == ([], [])
 
 
-@pytest.mark.quick
 def test_a_refusal_names_its_limit_and_keeps_the_note(site, ada):
     def refusal(note):
         page = BeautifulSoup(save(ada, note).text, "lxml")

@@ -49,6 +49,7 @@ def found(page):
     return sorted({int(number) for number in re.findall(r"CR(\d{20})", page)})
 
 
+@pytest.mark.ci_cases("blueb advertiser:AR01234567890123456001-ads5", "bluebird in:text-ads12")
 @pytest.mark.parametrize(
     ("typed", "ads"),
     [

@@ -38,6 +38,7 @@ def shop(shared_site):
     return site
 
 
+@pytest.mark.quick_cases('"% off"-ads1', "off list:5 domain:bluebird-outdoor.example-ads15")
 @pytest.mark.parametrize(
     ("typed", "ads"),
     [

@@ -68,7 +68,6 @@ def logged(site):
     return [tuple(row) for row in site.run("SELECT action, reason FROM audit ORDER BY id")]
 
 
-@pytest.mark.quick
 def test_the_tests_app_follows_the_standard():
     assert app_code(at=1111111109) == "081804"
 
@@ -112,7 +111,6 @@ def test_a_reload_shows_the_same_key_but_no_other_session_or_later_setup_does(si
     assert secret == scanned != key_of(ada)
 
 
-@pytest.mark.quick
 def test_turning_it_off_ends_a_session_that_gave_only_the_password(site):
     codes = give_factor(site)
     thief, ada, bob = after_password(site), with_code(site, codes[0]), site.signed_in(BOB)

@@ -56,7 +56,6 @@ def assert_guarded(headers: dict[str, str]) -> None:
     assert {name: headers.get(name) for name in GUARDS} == GUARDS | stricter
 
 
-@pytest.mark.quick
 def test_a_proxy_that_the_settings_do_not_mention_is_counted(site: Site) -> None:
     counts.take()
     for made in (site, site.variant(proxy_hops=1)):

@@ -95,6 +95,7 @@ def test_a_rivals_agency_is_shown_under_its_name_until_a_verdict_says_otherwise(
     assert texts(ada, FORM, ".moves .headline") == ["Codes: 70% Off"]
 
 
+@pytest.mark.soak
 def test_at_a_client_a_newcomer_counts_only_after_a_verdict(site, ada):
     store_rival(site, *HANDED_OVER)
     site.run("UPDATE list_domains SET is_rival = NOT is_rival")
@@ -124,6 +125,7 @@ def test_an_account_counts_while_it_has_a_tenth_of_the_ads(site, ada):
     assert "Stoves" not in ada.get(FORM).text
 
 
+@pytest.mark.ci_cases("sifted first")
 @pytest.mark.parametrize("accounts", [50, 51], ids=["counted at once", "sifted first"])
 def test_the_same_moves_are_shown_however_many_accounts_have_moved(site, ada, accounts):
     store_rival(site, *HANDED_OVER)
@@ -162,6 +164,7 @@ def test_small_accounts_with_a_real_part_are_found_however_many_accounts_pay(sit
         assert (shown(29, 0), shown(89, 60), shown(89, 0)) == ({newest}, {past}, {past, newest})
 
 
+@pytest.mark.soak
 def test_a_chapter_has_the_newest_and_the_longest_running_ad_of_its_period(site, ada):
     shown = [("Ended", 300, 95), ("Oldest", 250, 0), ("Older", 240, 0), ("Later", 40, 0)]
     shown += [("Boots", 200, 0), ("Tents", 190, 0), ("Stoves", 180, 0)]
@@ -178,6 +181,7 @@ def test_a_chapter_has_the_newest_and_the_longest_running_ad_of_its_period(site,
     assert texts_in(without_figures, ".standing")[0].startswith("Ash advertised in this period.")
 
 
+@pytest.mark.soak
 def test_each_of_many_rivals_has_a_sentence_and_two_ads_even_if_none_was_read(site, ada):
     for number in range(MAX_DETAILED_RIVALS + 1):
         store_rival(
@@ -203,6 +207,7 @@ def test_an_unread_ad_can_be_unticked_with_its_payers_name(site, ada):
     assert BeautifulSoup(ada.get(FORM).text, "lxml").select(".unread.left-out [type=checkbox]")
 
 
+@pytest.mark.soak
 def test_new_ads_that_seem_too_many_or_too_few_for_an_average_are_explained(site, ada):
     weekly = ((OWNER, 3, "", first, first - 6) for first in range(200, 10, -7))
     store_rival(site, *weekly)

@@ -103,6 +103,7 @@ def test_searchapi_offers_no_button_for_details_and_refuses_an_old_form(site, wo
     assert not kinds(site) & {"details", "countries"}
 
 
+@pytest.mark.soak
 def test_what_was_asked_of_another_source_ends_without_a_search(site, worker):
     ada = use("google", site, worker)
     check(ada, worker)
@@ -120,6 +121,7 @@ def test_what_was_asked_of_another_source_ends_without_a_search(site, worker):
     assert billed(worker.emulator) == 0
 
 
+@pytest.mark.ci_cases("searchapi")
 @pytest.mark.parametrize("source", PROVIDERS)
 def test_an_advertiser_without_ads_is_not_called_unknown(site, worker, source):
     ada, page = use(source, site, worker), f"/advertisers/{advertiser_of('paused-pottery.example')}"
@@ -154,6 +156,7 @@ def test_serpapi_offers_no_search_by_name(site, worker):
     assert (refused.status_code, missing in refused.text, kinds(site)) == (409, True, set())
 
 
+@pytest.mark.soak
 def test_a_brand_alert_without_search_by_name_says_so_and_ends(site, worker):
     ada, page = use("serpapi", site, worker), f"/brands/{DOMAIN}"
     assert "searches only the ads that this site has read" in words(ada, f"{page}/settings")

@@ -51,6 +51,7 @@ def test_an_address_of_an_earlier_release_gains_nothing_and_keeps_working(site, 
     assert load("/reports/old/domains.csv").status_code == 404
 
 
+@pytest.mark.soak
 def test_a_list_without_rivals_has_addresses_too(site, ada):
     site.run("UPDATE list_domains SET is_rival = false")
 

@@ -17,6 +17,8 @@ from tests.support.routes import store_list
 from tests.support.shops import store_shops
 from tests.support.site import NAME, OPERATOR, PASSWORD, a_fetch, an_ad, send
 
+pytestmark = pytest.mark.proof
+
 
 def test_advertisers_with_equal_names_are_told_apart(site):
     twin = an_ad(1, advertiser_id="AR004711", advertiser_name=NAME)
@@ -25,6 +27,7 @@ def test_advertisers_with_equal_names_are_told_apart(site):
     assert f"{NAME} (ID …004711)" in words(site.visitor().get("/domains"), "tbody")
 
 
+@pytest.mark.quick
 def test_the_busiest_and_the_latest_domains_stand_unfolded_below_the_search(site):
     store_shops(site, 14, without_ads=2)
 
@@ -90,7 +93,6 @@ def test_a_card_has_one_count_its_change_a_chart_in_words_and_two_ads_with_their
     assert words(page, ".samples") == f"Stoves {OWNER} Tents {OWNER}"
 
 
-@pytest.mark.proof
 def test_a_card_drops_a_hidden_name_and_shows_no_ad_of_a_possible_impostor(site):
     store_list(site)
     store_rival(site, (OWNER, 6, "Tents", 400, 0), (RESELLER, 9, "Codes", 20, 0))
@@ -111,6 +113,7 @@ def test_a_new_and_a_closed_site_say_how_to_begin(site, public, title):
     assert title in words(site.variant(public=public).visitor().get("/"), "#begin")
 
 
+@pytest.mark.quick
 def test_the_demo_waits_for_its_rivals_only_while_one_is_being_checked(site):
     demo = site.variant(invented=True)
     assert not words(demo.visitor().get("/"), "#browse[hx-get]")

@@ -9,6 +9,8 @@ from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, send
 from tests.support.stoppages import CAUSES, stop_checks
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 EVE = "eve@mail.example"
 
 
@@ -21,7 +23,6 @@ def banner(site, user=ADA):
     return text_of(site, user, "/", ".inbox > #stopped:first-child")
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("cause", CAUSES)
 def test_even_an_empty_inbox_begins_with_why_checks_have_stopped(site, cause):
     assert banner(site) == ""
@@ -54,7 +55,6 @@ def test_only_an_alarm_that_holds_up_checks_is_shown(site, alarm, is_shown):
     assert ("held up" in banner(site)) is is_shown
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(("paused", "other"), [("bulk", "interactive"), ("interactive", "bulk")])
 def test_a_pause_is_no_fault_but_hides_none(site, paused, other):
     alarm = "INSERT INTO alarms (name, message, began_at) VALUES (:name, 'x', now())"
@@ -107,6 +107,7 @@ def test_an_undelivered_invitation_stays_listed_until_its_link_is_passed_on(site
     assert text_of(made, OPERATOR, "/ops/people", "#undelivered") == ""
 
 
+@pytest.mark.quick
 def test_an_invitation_that_arrives_late_is_no_longer_listed(site):
     with mailbox() as box:
         box.refusal = "451 down"

@@ -182,6 +182,7 @@ def test_a_withdrawn_launch_goes_with_its_sentence_and_its_mark(site, with_chart
     assert gained(before, read(site, link)) is None
 
 
+@pytest.mark.ci_cases('price_cut-move = move || \'{"kind": "perhaps_changed"}\'')
 @pytest.mark.parametrize(
     ("was", "correction"),
     [
@@ -206,6 +207,7 @@ def test_a_move_goes_once_we_claim_less(site, ada, was, correction):
     assert gained(before, read(site, link)) is None
 
 
+@pytest.mark.soak
 def test_a_withdrawn_use_of_the_brand_goes_with_its_total(site, ada):
     link = link_of(ada)
 
@@ -349,6 +351,7 @@ def test_a_link_says_that_a_picture_is_gone(site, with_charts, shows_name):
     assert site.run("SELECT count(*) FROM pictures") == [(0,)]
 
 
+@pytest.mark.soak
 def test_a_link_says_that_a_drill_is_a_copy_and_does_not_store_that(site, ada):
     drill = site.variant(is_drill=True, source_problem="This site is a copy.")
 

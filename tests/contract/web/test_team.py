@@ -58,7 +58,6 @@ def team(shop):
     return shop
 
 
-@pytest.mark.quick
 def test_an_operator_makes_a_colleague_who_gets_no_console_and_no_closed_list(shop):
     operator, person = shop.signed_in(OPERATOR), f"/ops/people/{BOB.id}"
 
@@ -165,7 +164,6 @@ def test_losing_access_ends_links_subscriptions_and_alerts_for_good(team, how):
         assert site.run(f"SELECT user_id FROM {rows}") == [(ADA.id,)], rows  # noqa: S608
 
 
-@pytest.mark.quick
 def test_only_the_team_sees_and_reviews_an_attached_alert(team):
     store_suspects(team)
     change(team, OPERATOR, AuditAction.REMOVE_OPERATOR)
@@ -322,7 +320,6 @@ def test_a_colleagues_checks_of_a_list_are_charged_to_its_owner(team):
     assert team.run(charged) == []
 
 
-@pytest.mark.quick
 def test_a_colleague_is_told_that_the_owners_allowance_is_used_up(team):
     bob = team.variant(pages_per_day=1).signed_in(BOB)
 

@@ -58,6 +58,7 @@ def lines(browser, path="/lists/5/domains.csv"):
     return list(csv.DictReader(StringIO(browser.get(path).text.lstrip("\ufeff"))))
 
 
+@pytest.mark.soak
 def test_an_advertiser_who_vouches_for_itself_is_still_announced(site, ada):
     says(site, BOB, "partner")
 
@@ -232,6 +233,7 @@ def test_one_wrong_value_stores_no_verdict(site, ada, *, other, verdict, status)
     assert (response.status_code, site.run("SELECT * FROM verdicts")) == (status, [])
 
 
+@pytest.mark.soak
 def test_a_rivals_advertisers_are_in_the_file_but_nobody_is_asked_to_review_them(site, ada):
     site.run("UPDATE list_domains SET is_rival = true")
 
@@ -242,6 +244,7 @@ def test_a_rivals_advertisers_are_in_the_file_but_nobody_is_asked_to_review_them
         assert "/lists/5/review" not in ada.get(path).text, path
 
 
+@pytest.mark.soak
 def test_the_database_chooses_and_counts_as_the_rows_do(site):
     store_long_list(site, 5, 70, ADA)
     site.run("UPDATE list_domains SET is_rival = domain LIKE '%3.example'")
@@ -292,6 +295,7 @@ def test_a_list_is_not_called_read_while_ads_wait(site, ada):
     assert "/lists/5/progress" in page.text
 
 
+@pytest.mark.soak
 def test_a_watchlist_of_any_length_is_covered_by_every_door(site, ada):
     site.run("INSERT INTO list_domains SELECT 5, 'a' || generate_series(1, 1200) || '.example'")
     send(ada, "/lists/5/watch", "/lists/5")

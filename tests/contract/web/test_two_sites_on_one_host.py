@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 from tests.support.site import ADA, BOB, PASSWORD, send
 
 FIRST, SECOND = "http://localhost:8000", "http://localhost:8001"
@@ -12,6 +14,7 @@ def who(browser, address):
     return [user for user in (ADA, BOB) if user.email in page]
 
 
+@pytest.mark.proof
 def test_signing_in_and_out_on_one_port_leaves_the_other_signed_in(site):
     browser = site.visitor()
     for address, user in ((FIRST, ADA), (SECOND, BOB)):

@@ -73,7 +73,7 @@ def tab(site, request):
     return Tab(site, *FORMS[request.param])
 
 
-@pytest.mark.quick
+@pytest.mark.quick_cases("brand")
 def test_text_survives_signing_in_again(site, tab):
     before = site.run(STORED)
     site.run("DELETE FROM sessions")

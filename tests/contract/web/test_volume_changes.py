@@ -68,6 +68,7 @@ def read_everywhere(site, ada):
     return {reader: " ".join(words.split()) for reader, words in read.items()}
 
 
+@pytest.mark.soak
 def test_a_launch_reaches_every_reader_with_its_ads(site, ada, rival):
     rival.runs(28, days(-500), by=OAK)
     launched = rival.runs(25, days(-5), AdFormat.VIDEO, by=OAK)
@@ -106,6 +107,7 @@ def test_a_stop_reaches_every_reader_but_no_link_of_an_earlier_release(site, ada
     assert "had been running" not in site.visitor().get(link).text
 
 
+@pytest.mark.soak
 @pytest.mark.usefixtures("ada")
 def test_only_a_program_is_told_that_a_stopped_rival_has_gone_quiet(site, rival):
     rival.runs(8, days(-500, -31), by=OAK)
@@ -124,6 +126,7 @@ AGENCY = {"by": "AR00000000000000000077", "name": "Bright <i>Media</i> Agency"}
 STARTED = f"Bright <i>Media</i> Agency started 25 ads for {SHOES}"
 
 
+@pytest.mark.soak
 def test_a_launch_through_an_agency_reaches_every_reader_with_its_payer(site, ada, rival):
     rival.runs(8, days(-500), by=OAK)
     rival.runs(3, days(-500), **AGENCY)
@@ -141,6 +144,7 @@ def test_a_launch_through_an_agency_reaches_every_reader_with_its_payer(site, ad
     assert texts(ada, rival.lines()[0].path, "h1") == ["25 ads"]
 
 
+@pytest.mark.soak
 def test_a_new_payer_and_its_launch_share_one_row(site, ada, rival):
     rival.runs(8, days(-500), by=OAK)
     rival.runs(25, days(-5), **AGENCY)
@@ -153,6 +157,7 @@ def test_a_new_payer_and_its_launch_share_one_row(site, ada, rival):
     assert (next_notice(site).lead, next_notice(site).is_warning) == (f"{said}.", False)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("first_ads", "is_told_again"), [(13, False), (12, True)])
 def test_a_launch_is_not_mailed_after_the_arrival_of_its_payer_with_most_of_its_ads(
     site, ada, rival, *, first_ads, is_told_again
@@ -169,6 +174,7 @@ def test_a_launch_is_not_mailed_after_the_arrival_of_its_payer_with_most_of_its_
     assert (notice is not None and "started 25 ads" in notice.lead) == is_told_again
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("older_ads", [0, 3])
 def test_a_warning_stays_a_warning_and_stands_for_the_launch(site, ada, rival, older_ads):
     rival.runs(8, days(-500), by=OAK)
@@ -191,6 +197,7 @@ def test_a_warning_stays_a_warning_and_stands_for_the_launch(site, ada, rival, o
     assert "started 25" not in write_text(notice, PLACES)
 
 
+@pytest.mark.soak
 def test_a_first_advertiser_and_its_launch_are_one_row_of_a_report(ada, rival):
     rival.runs(7, days(-10), by=OAK, name="Fresh Ltd")
     rival.checked(0)
@@ -210,6 +217,7 @@ def test_a_report_marks_a_launch_on_the_clients_site_and_names_no_unticked_payer
     assert "Bright" not in site.visitor().get(link_of(ada, without={AGENCY["by"]})).text
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("last_shown", "is_in_report", "leads_mail"),
     [(-28, True, True), (-29, True, False), (-43, True, False), (-44, False, False)],
@@ -227,6 +235,7 @@ def test_an_old_stop_that_a_first_check_finds_is_only_a_fact(
     assert (notice is not None and "stopped" in notice.subject) == leads_mail
 
 
+@pytest.mark.soak
 def test_the_list_of_a_cutback_counts_the_ads_that_have_resumed(ada, rival):
     rival.runs(4, days(-500), by=OAK)
     rival.runs(9, days(-500, -40), by=OAK)
@@ -242,6 +251,7 @@ def test_the_list_of_a_cutback_counts_the_ads_that_have_resumed(ada, rival):
     ]
 
 
+@pytest.mark.ci_cases("-61-False")
 @pytest.mark.parametrize(("last_shown", "is_told"), [(-32, True), (-60, True), (-61, False)])
 def test_a_stop_is_told_after_weeks_without_a_check(site, ada, rival, *, last_shown, is_told):
     rival.runs(8, days(-500, last_shown), by=OAK)
@@ -267,6 +277,7 @@ def test_only_a_new_link_has_the_launch_of_an_agency_and_its_mark(site, ada, riv
     assert texts(site.visitor(), link, ".act") == []
 
 
+@pytest.mark.soak
 def test_tables_have_no_count_where_a_removal_has_left_it_unknown(ada, rival):
     rival.runs(2, days(-500), by=OAK)
     gone = rival.runs(20, days(-500), **AGENCY)
@@ -282,6 +293,7 @@ def test_tables_have_no_count_where_a_removal_has_left_it_unknown(ada, rival):
     assert weeks[3:6] == ["2", "–", "22"]
 
 
+@pytest.mark.soak
 def test_the_inbox_says_when_an_old_stop_was_noticed(site, ada, rival):
     rival.runs(28, days(-500, -18), by=OAK)
     rival.checked(-7, 0)
@@ -322,6 +334,7 @@ def test_a_fall_from_a_count_that_lacks_rarely_shown_ads_is_from_a_minimum(site,
     assert "down from at least 30" in texts(ada, "/lists/5", "main")[0]
 
 
+@pytest.mark.soak
 def test_a_few_rarely_shown_ads_hide_no_rise(site, ada, rival):
     rival.runs(20, days(-200), by=OAK)
     rival.runs(4, days(-200, -20)[::10], by=OAK)
@@ -334,6 +347,7 @@ def test_a_few_rarely_shown_ads_hide_no_rise(site, ada, rival):
     assert "rarely" not in page
 
 
+@pytest.mark.soak
 def test_news_of_an_earlier_year_has_its_year(site, ada, rival):
     old = rival.runs(1, days(-900, -401), by=OAK)
     rival.checked(-410)
@@ -348,6 +362,7 @@ def test_news_of_an_earlier_year_has_its_year(site, ada, rival):
         assert format_day(day) in texts(ada, page, ".inbox-events time")
 
 
+@pytest.mark.soak
 def test_an_unreviewed_account_is_the_subject_of_its_own_offer(site, ada, rival):
     reseller = f"AR{9:020}"
     own = rival.runs(12, days(-500), by=OAK)
@@ -369,6 +384,7 @@ def test_an_unreviewed_account_is_the_subject_of_its_own_offer(site, ada, rival)
     assert re.search("Shoes now advertises: “70% Off Boots” ?, paid for by Summit Resale", inbox)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("days_unchecked", [3, 4, 400])
 def test_an_edit_after_days_without_a_check_is_only_noticed(site, ada, rival, days_unchecked):
     [number] = rival.runs(1, days(-900), by=OAK)
@@ -395,6 +411,7 @@ def test_an_edit_after_days_without_a_check_is_only_noticed(site, ada, rival, da
         assert ("noticed on" in texts(ada, page, cell)[0]) is is_rough, cell
 
 
+@pytest.mark.soak
 def test_an_offer_that_an_edit_removed_between_distant_checks_has_no_last_day(site, ada, rival):
     numbers = rival.runs(2, days(-900), by=OAK)
     rival.checked(-100)
@@ -413,6 +430,7 @@ def test_an_offer_that_an_edit_removed_between_distant_checks_has_no_last_day(si
     assert texts(ada, "/lists/5", ".offers .when")[0].startswith(f"gone by {rival.day(-10).day} ")
 
 
+@pytest.mark.soak
 def test_an_offer_claims_neither_one_product_nor_that_it_is_still_valid(site, ada, rival):
     old = rival.runs(9, days(-500), by=OAK)
     rival.checked(-7)

@@ -37,7 +37,6 @@ def watched(site: Site, *domains: str) -> None:
         site.run("INSERT INTO watches (user_id, domain) VALUES (7, :domain)", domain=domain)
 
 
-@pytest.mark.quick
 def test_domains_are_watched_on_their_page_and_removed_from_the_list(site: Site) -> None:
     browser, bob = site.signed_in(), site.signed_in(BOB)
     assert 'id="watch">Watch as a rival<' in browser.get(ADDRESS).text
@@ -60,6 +59,7 @@ def test_domains_are_watched_on_their_page_and_removed_from_the_list(site: Site)
     assert site.run("SELECT FROM watches") == []
 
 
+@pytest.mark.soak
 def test_the_page_of_a_domain_names_the_list_with_which_it_is_watched(site: Site) -> None:
     site.run("INSERT INTO lists (id, user_id, name) VALUES (1, 7, 'Clients')")
     site.run("INSERT INTO list_domains (list_id, domain) VALUES (1, :name)", name=DOMAIN.name)
@@ -72,6 +72,7 @@ def test_the_page_of_a_domain_names_the_list_with_which_it_is_watched(site: Site
     assert "Clients" not in site.signed_in(BOB).get(ADDRESS).text
 
 
+@pytest.mark.soak
 def test_a_browser_that_looks_ahead_is_no_visit(site: Site) -> None:
     watched(site, DOMAIN.name)
     browser = site.signed_in()
@@ -84,6 +85,7 @@ def test_a_browser_that_looks_ahead_is_no_visit(site: Site) -> None:
     assert site.run("SELECT FROM visits") == []
 
 
+@pytest.mark.soak
 def test_the_list_can_be_read_while_the_database_refuses_writes(site: Site) -> None:
     watched(site, DOMAIN.name)
     url = site.engine.url.render_as_string(hide_password=False)
@@ -98,6 +100,7 @@ def test_the_list_can_be_read_while_the_database_refuses_writes(site: Site) -> N
     assert site.run("SELECT FROM visits") == []
 
 
+@pytest.mark.soak
 def test_domains_without_news_share_a_line_with_the_reason(site: Site) -> None:
     hour_ago, days_ago = NOW - timedelta(hours=1), NOW - 20 * DAY
     stored = {
@@ -129,6 +132,7 @@ def test_domains_without_news_share_a_line_with_the_reason(site: Site) -> None:
     assert 'name="domains" value="failing.example never.example old.example"' in page
 
 
+@pytest.mark.soak
 def test_typed_domains_are_watched_and_checked(site: Site) -> None:
     browser = site.signed_in()
 
@@ -159,6 +163,7 @@ def test_the_list_can_be_downloaded(site: Site) -> None:
     assert second == "never.example,,,,,,,,,,false,,false,,,,"
 
 
+@pytest.mark.ci_cases("every1-Checked about every 3 days. Next check in about")
 @pytest.mark.parametrize(
     ("every", "words"),
     [
@@ -181,6 +186,7 @@ def test_only_domains_can_be_watched(site: Site) -> None:
     assert 'id="watch"' not in site.visitor().get(ADDRESS).text
 
 
+@pytest.mark.soak
 def test_after_a_first_check_the_watchlist_counts_quiet_ads_as_the_page_does(site):
     site.store(a_fetch(), ads=[an_ad(days) for days in (1, 33, 34, 60)], count=4)
     browser = site.signed_in()
@@ -191,6 +197,7 @@ def test_after_a_first_check_the_watchlist_counts_quiet_ads_as_the_page_does(sit
     assert int(row["gone_quiet"]) == browser.get(f"/api/v1{ADDRESS}").json["gone_quiet"] == 2
 
 
+@pytest.mark.soak
 def test_the_inbox_says_that_a_check_is_requested_and_offers_to_hurry_it_once(site):
     ada = site.signed_in()
     send(ada, "/watch", "/", domains="tern.example")
@@ -230,6 +237,7 @@ def test_the_inbox_promises_no_check_of_a_domain_that_has_just_been_checked(site
     assert "No check was started" in ada.get("/").text
 
 
+@pytest.mark.soak
 def test_pages_say_when_the_next_check_is(site):
     site.run("UPDATE domains SET checked_at = now()")
     site.run("INSERT INTO lists (id, user_id, name) VALUES (1, :ada, 'Shops')", ada=ADA.id)

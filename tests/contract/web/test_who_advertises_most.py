@@ -58,6 +58,7 @@ def test_a_quiet_inbox_has_the_rows_of_the_list_and_the_way_to_its_report(site, 
     assert texts(site.signed_in(BOB), "/", ".timelines") == []
 
 
+@pytest.mark.soak
 def test_a_quiet_weeks_mail_has_the_figures_of_the_inbox(site, ada):
     send(ada, "/messages")
     pass_a_quiet_week(site)
@@ -74,6 +75,7 @@ def test_a_quiet_weeks_mail_has_the_figures_of_the_inbox(site, ada):
     assert lines in write_text(notice, PLACES)
 
 
+@pytest.mark.soak
 def test_the_domains_without_a_row_are_counted(site, ada):
     for number in range(7):
         domain = f"a{number}.example"
@@ -92,6 +94,7 @@ def test_the_domains_without_a_row_are_counted(site, ada):
     assert "1 more has no recent count or" in write_html(notice, PLACES)
 
 
+@pytest.mark.soak
 def test_the_table_adds_the_ten_biggest_differences_and_counts_the_eleventh(site, ada):
     for number in range(19):
         domain = f"a{number}.example"
@@ -111,6 +114,7 @@ def test_the_table_adds_the_ten_biggest_differences_and_counts_the_eleventh(site
     )
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("fields", [{"time": "daily"}, HOOK])
 def test_other_notifications_have_no_table(site, ada, fields):
     send(ada, "/messages", quiet="send", **fields)
@@ -131,6 +135,7 @@ def test_only_a_new_weekly_mail_comes_without_news_unless_the_form_says_otherwis
     assert chosen == [True, False, False, True, False]
 
 
+@pytest.mark.soak
 def test_the_mail_has_each_domain_under_all_its_lists(site, ada):
     site.services.lists.remove(5, ADA.id, list(map(DomainName, (STOPPED, STALE))))
     rivals = [DomainName(STOPPED), DomainName(LAUNCHER)]

@@ -14,6 +14,8 @@ from ppcfetch.catalogue.wordings import group_into_cards, wordings
 from ppcfetch.days import archive_today
 from tests.support.site import ADDRESS, DOMAIN, NOW, a_fetch, an_ad
 
+pytestmark = pytest.mark.proof
+
 AGES = (*range(1, 5), *range(10, 26), 33, 34, *range(50, 58))
 """Twenty active ads, four of them new; two gone quiet; eight older ones."""
 
@@ -54,7 +56,7 @@ def said(choice):
     }
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("new")
 @pytest.mark.parametrize("shown", Shown)
 def test_the_window_changes_no_count_and_no_date(site, shown):
     past = archive_today() - timedelta(days=12)
@@ -109,6 +111,7 @@ def test_the_api_lists_the_ads_of_each_figure(site, shown, count):
     assert len({ad["ad_id"] for ad in ads}) == len(ads) == count
 
 
+@pytest.mark.quick
 def test_the_api_tells_active_advertisers_from_all(site):
     [row] = site.visitor().post("/api/v1/lookup", json={"domains": [DOMAIN.name]}).json["domains"]
 

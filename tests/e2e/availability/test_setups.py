@@ -76,6 +76,7 @@ def test_an_upgrade_commits_before_it_waits_for_its_observer(prepare, port, monk
     assert seen == [migrate.head()]
 
 
+@pytest.mark.soak
 def test_the_default_processes_work_on_a_small_hosted_database(prepare, install, port, redis_url):
     """Twenty connections, no right to create roles, a schema of its own, HAProxy in front."""
     setups.as_superuser(port, "ALTER ROLE owner CONNECTION LIMIT 20")
@@ -133,6 +134,7 @@ def test_work_follows_a_sentinel_failover_with_passwords_and_tls(prepare, instal
     strangers.close()
 
 
+@pytest.mark.soak
 def test_a_frozen_primary_is_named_and_then_left_for_the_promoted_one(prepare, install, redis_url):
     primary, standby = prepare("a"), prepare("b")
     setups.start_postgres(primary, standby)

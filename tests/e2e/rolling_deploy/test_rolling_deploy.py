@@ -131,6 +131,7 @@ def test_deploy_rollback_and_deploy_end_as_an_upgrade_with_a_stop(both_ways, old
     assert len(rolling["drafts"]) == len(RIVALS)
 
 
+@pytest.mark.soak
 def test_the_proof_fails_if_a_migration_queues_work(both_ways, fork_server, tmp_path):
     invent_next_release(tmp_path, QUEUES_WORK)
     counting = tmp_path / "ppcfetch/events/activity.py"

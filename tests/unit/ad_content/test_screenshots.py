@@ -12,6 +12,7 @@ from ppcfetch.ad_content.model import RAPID, TESSERACT, installed_engines
 from ppcfetch.ad_content.screenshots import PictureReader
 from ppcfetch.archive.content import Words
 from tests.support.programs import require
+from tests.support.tiers import first_only
 
 BLUE, GREY, BLACK = "#1558d6", "#4d5156", "#202124"
 BUSINESS = ("Harbour Lamps", BLACK, 14)
@@ -42,7 +43,7 @@ def drawn(*lines: tuple[str, str, int]) -> Image.Image:
     return picture
 
 
-@pytest.fixture(scope="module", params=[TESSERACT, pytest.param(RAPID, marks=pytest.mark.proof)])
+@pytest.fixture(scope="module", params=first_only([TESSERACT, RAPID]))
 def reader(request) -> Iterator[PictureReader]:
     """Load each engine once."""
     require(request.param, found=request.param in installed_engines())
@@ -81,6 +82,7 @@ def noise() -> Image.Image:
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("RapidOCR-upside down")
 @pytest.mark.parametrize(
     "picture",
     [
@@ -96,9 +98,10 @@ def test_what_is_no_text_ad_gives_no_words(reader: PictureReader, picture: Image
     assert reader.read(saved(picture)) is None
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("Tesseract-white-270")
 @pytest.mark.parametrize("left", [16, 270])
 @pytest.mark.parametrize("ground", ["#2050d0", "#c8b090", "white"])
-@pytest.mark.proof
 def test_a_photo_beside_the_text_adds_no_letters_and_no_colour(reader, ground, left):
     photo, seeded = Image.new("RGB", (94, 94), ground), random.Random(left)
     pen = ImageDraw.Draw(photo)

@@ -29,6 +29,8 @@ from tests.support.programs import require
 from tests.unit.ad_content.test_screenshots import ADDRESS, BLUE, BUSINESS, GREY, drawn, saved
 from tests.unit.ad_content.test_screenshots import reader as reader  # noqa: PLC0414 - a fixture
 
+pytestmark = pytest.mark.proof
+
 [COMPANY] = [one for one in COMPANIES if one.domain == "nine-lanterns.example"]
 ADS = {wording.language: wording for wording in wordings_of(COMPANY)}
 ENGLISH = [wording for wording in wordings_of(COMPANY) if wording.language == "en"]
@@ -73,7 +75,7 @@ def install(tmp_path, monkeypatch):
     return add
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("RapidOCR-promotion-0", "Tesseract-promotion-3", "Tesseract-rating-0")
 @pytest.mark.parametrize("look", [0, 3])
 @pytest.mark.parametrize("wording", ENGLISH, ids=["rating", "place", "promotion"])
 def test_the_layouts_of_real_ads(reader, wording, look):
@@ -83,7 +85,7 @@ def test_the_layouts_of_real_ads(reader, wording, look):
     assert (words.business, words.sitelinks) == (wording.business, wording.links)
 
 
-@pytest.mark.quick_cases("ru", "vi")
+@pytest.mark.ci_cases("he", "ru", "vi", "zh")
 @pytest.mark.parametrize("language", SYSTEMS)
 def test_each_writing_system_is_read_by_its_model(tesseract, language):
     true = ADS[language]
@@ -96,14 +98,14 @@ def test_each_writing_system_is_read_by_its_model(tesseract, language):
     assert read.text.display_url == f"www.{true.display_url}"
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_an_ad_that_is_read_from_the_right_has_its_business_and_links_in_order(tesseract):
     words = tesseract.read(picture_of(ADS["he"]))
 
     assert (words.business, words.sitelinks) == (ADS["he"].business, ADS["he"].links)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_picture_waits_for_its_model_which_is_used_as_soon_as_it_is_there(install):
     with PictureReader(TESSERACT) as latin:
         for language, name in SYSTEMS.items():
@@ -115,7 +117,6 @@ def test_a_picture_waits_for_its_model_which_is_used_as_soon_as_it_is_there(inst
         assert latin.transcribe(picture_of(ADS["ru"])) == Transcript(failure_reason="Cyrillic")
 
 
-@pytest.mark.proof
 def test_rapidocr_reads_chinese_and_japanese_and_says_what_the_others_wait_for():
     require(RAPID, found=RAPID in installed_engines())
     with PictureReader(RAPID) as rapid:
@@ -127,7 +128,7 @@ def test_rapidocr_reads_chinese_and_japanese_and_says_what_the_others_wait_for()
                 assert read == Transcript(failure_reason=name)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_with_both_engines_each_picture_gets_the_better_one(install):
     require(RAPID, found=RAPID in installed_engines())
     install("Hangul")
@@ -137,7 +138,7 @@ def test_with_both_engines_each_picture_gets_the_better_one(install):
     assert models == ["Tesseract Latin", RAPID, "Tesseract Hangul"]
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("RapidOCR")
 def test_one_word_in_another_writing_system_is_not_dropped_or_made_up(reader):
     mixed = replace(ENGLISH[0], headline="Paper Lanterns Светильники Sale")
 
@@ -146,7 +147,7 @@ def test_one_word_in_another_writing_system_is_not_dropped_or_made_up(reader):
     assert words is None or words.headline == mixed.headline
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("RapidOCR")
 def test_a_writing_system_without_a_model_gives_no_words(reader):
     tamil = Path("/usr/share/fonts/truetype/noto/NotoSansTamil-Regular.ttf")
     require("fonts-noto-core", found=tamil.is_file() and has_font("hi"))
@@ -158,7 +159,6 @@ def test_a_writing_system_without_a_model_gives_no_words(reader):
     assert reader.transcribe(saved(ad)) == Transcript(failure_reason="unsupported")
 
 
-@pytest.mark.proof
 def test_a_banner_in_another_writing_system_gives_its_words_or_none(install):
     banner = Image.new("RGB", (336, 280), "#204060")
     ImageDraw.Draw(banner).text((20, 40), "Скидки на светильники", "white", font(26))
@@ -169,6 +169,7 @@ def test_a_banner_in_another_writing_system_gives_its_words_or_none(install):
         assert latin.transcribe(saved(banner)).text == "Скидки на светильники"
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize("file", ["Dockerfile", "deploy/install", ".ci/run"])
 def test_installations_bring_every_model(file):
     words = set(re.findall(r"\w+", (ROOT / file).read_text()))
@@ -176,20 +177,19 @@ def test_installations_bring_every_model(file):
     assert {package.rpartition("-")[2] for package in PACKAGES.values()} <= words
 
 
+@pytest.mark.quick
 def test_the_command_names_all_packages_of_a_writing_system():
     packages = " ".join(f"tesseract-ocr-script-{code}" for code in ("hang", "hans", "hant"))
 
     assert install_command(["Korean", "Chinese"]).endswith(f"apt-get install {packages}")
 
 
-@pytest.mark.proof
 def test_a_bar_is_told_from_the_word_i(reader):
     true = replace(ENGLISH[0], headline="Lamps I Love | Größen 36 | Big Sale")
 
     assert reader.read(picture_of(true)).headline == true.headline
 
 
-@pytest.mark.proof
 def test_french_does_not_wait_for_the_vietnamese_model(install):
     true = replace(
         ENGLISH[1], headline="Été à prix réduit", description="Bébé, fête, hôtel à côté."

@@ -25,6 +25,7 @@ def total_of(shops, seeds=SEEDS):
     return total
 
 
+@pytest.mark.ci_cases("0", "5")
 @pytest.mark.parametrize("seed", SEEDS)
 def test_no_direction_is_claimed_where_no_price_moves(seed):
     total = total_of(Shops.QUIET, [seed])
@@ -32,6 +33,7 @@ def test_no_direction_is_claimed_where_no_price_moves(seed):
     assert total.is_honest, str(total)
 
 
+@pytest.mark.soak
 def test_true_moves_are_found_and_none_is_invented():
     total = total_of(Shops.MOVING)
 

@@ -18,6 +18,7 @@ def own_words(text):
     return content_words(without_amounts(text, read_terms(text)), language_of(text))
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "text",
     [

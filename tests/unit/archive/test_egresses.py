@@ -44,6 +44,7 @@ def test_special_characters_in_a_password_are_percent_encoded() -> None:
     assert proxy.credentials == (b"me", "p@ss,#ä".encode())
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("wrong", "part"),
     [

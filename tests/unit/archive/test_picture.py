@@ -182,9 +182,10 @@ ATTACKS: dict[str, tuple[Callable[[], bytes], str]] = {
 }
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("thousands of notes")
 @pytest.mark.filterwarnings("ignore::PIL.Image.DecompressionBombWarning")
 @pytest.mark.parametrize(("make", "says"), ATTACKS.values(), ids=ATTACKS)
-@pytest.mark.proof
 def test_hostile_files_are_refused(make: Callable[[], bytes], says: str) -> None:
     with pytest.raises(PreviewUnreadable, match=says):
         reencode_picture(make(), has_text=True)
@@ -203,8 +204,8 @@ def test_only_the_first_of_many_frames_is_read() -> None:
 GOOD = {form: packed(screenshot(), form) for form in ("PNG", "JPEG", "GIF", "WEBP")}
 
 
+@pytest.mark.soak
 @given(st.sampled_from(sorted(GOOD)), st.integers(0, 3_000), st.binary(max_size=60))
-@pytest.mark.proof
 def test_any_damage_ends_in_a_picture_or_in_an_error_of_ours(
     form: str, place: int, damage: bytes
 ) -> None:

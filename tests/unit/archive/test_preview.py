@@ -57,6 +57,7 @@ def test_the_quick_reader_agrees_with_the_careful_one_or_returns_nothing(
     assert quick is None or quick == read_img(markup)
 
 
+@pytest.mark.proof
 @given(st.text(), st.text())
 def test_the_careful_reader_accepts_any_markup(before: str, after: str) -> None:
     picture = read_img(f"{before}<img {after}")

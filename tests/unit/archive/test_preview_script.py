@@ -285,8 +285,9 @@ HAZARDS = {
 """Scripts on which careless readers need time that grows with the square of the length."""
 
 
-@pytest.mark.parametrize("script", HAZARDS.values(), ids=HAZARDS)
 @pytest.mark.proof
+@pytest.mark.ci_cases("a message of nothing", "deep lists")
+@pytest.mark.parametrize("script", HAZARDS.values(), ids=HAZARDS)
 def test_work_never_grows_faster_than_the_script(script: str) -> None:
     def read() -> None:
         with pytest.raises(PreviewUnreadable):

@@ -129,7 +129,7 @@ def test_a_page_on_another_host_is_not_requested():
     assert emulator.requests == []
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_an_overlay_says_what_its_script_says():
     previews = [one for one, _ in listed("search", "kumo-no-mori.example") if "overlay" in one.url]
 

@@ -233,8 +233,8 @@ def test_any_body_is_a_page_or_a_known_error(body: bytes) -> None:
         assert len(str(outcome)) < 300
 
 
+@pytest.mark.soak
 @given(st.dictionaries(KEYS, SHAPES, max_size=6))
-@pytest.mark.proof
 def test_a_strange_row_costs_only_itself_or_is_named(odd: dict[str, Any]) -> None:
     outcome = outcome_of(wire(answer(row(1), odd)))
 
@@ -245,6 +245,7 @@ def test_a_strange_row_costs_only_itself_or_is_named(odd: dict[str, Any]) -> Non
         assert outcome.field.startswith("1[1].")
 
 
+@pytest.mark.proof
 @given(st.text() | st.from_regex(r"[a-zß-ỿ.@:/\\\[\]0-9-]*", fullmatch=True))
 def test_a_strange_domain_costs_only_its_row(named: str) -> None:
     page = read(wire(answer(row(1), row(2, k14=named))))

@@ -65,8 +65,8 @@ def test_the_list_of_the_demo_has_the_emulators_shops():
     assert list(BY_DOMAIN) == [DEMO_CLIENT, *DEMO_RIVALS]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("domain", BY_DOMAIN)
-@pytest.mark.proof
 def test_on_every_date_a_big_fall_is_a_cutback_or_a_stop(domain):
     falls = [day for kind, day in acts_of(domain) if kind in {Kind.ADS_CUT_BACK, Kind.ADS_STOPPED}]
     assert bool(falls) == (domain in {"cobblecrow.example", "stout-welt.example"})
@@ -105,8 +105,9 @@ def test_a_curve_is_uneven_and_has_every_format(domain):
     assert len({ad.advertiser for ad in ads}) == 1 + len(BY_DOMAIN[domain].payers)
 
 
-@pytest.mark.parametrize("domain", BY_DOMAIN)
 @pytest.mark.proof
+@pytest.mark.ci_cases("tarnside.example")
+@pytest.mark.parametrize("domain", BY_DOMAIN)
 def test_an_ad_keeps_its_id_words_and_first_day_as_the_days_pass(domain):
     archive, known = Archive(SEED, TODAY, is_demo=True), {}
 
@@ -122,7 +123,7 @@ def test_an_ad_keeps_its_id_words_and_first_day_as_the_days_pass(domain):
         assert all(one in ads for one, facts in known.items() if day_of(facts[2]) >= recent)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_no_computed_company_ends_in_a_fall():
     archive = Archive(SEED, TODAY, is_demo=True)
 

@@ -84,6 +84,7 @@ def test_each_day_a_few_ads_are_new_and_all_others_stay() -> None:
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("1-100")
 @pytest.mark.parametrize("size", [40, 100])
 @pytest.mark.parametrize("ads", [0, 1, 39, 40, 41, 80, 100, 101, 200, 2350])
 def test_a_walk_returns_every_ad_once_without_an_empty_last_page(ads: int, size: int) -> None:
@@ -232,7 +233,7 @@ def test_a_request_of_another_shape_is_refused(form: str) -> None:
     assert "BadRequestException" in json.loads(reply.body)["2"]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_ads_shown_again_during_a_walk_are_missed_and_then_come_first() -> None:
     domain, calls = "ads-1234.example", emulator(churn_per_page=5, churn_pages=2)
     before = ids(calls, domain)

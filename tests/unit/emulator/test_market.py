@@ -58,6 +58,7 @@ def test_every_market_has_every_kind_and_ten_noisy_changes_to_a_move(seed):
 
 
 @pytest.mark.quick_cases("0", "1", "2", "3", "4")
+@pytest.mark.ci_cases("0", "1", "2", "3", "4")
 @seeds
 def test_a_move_can_be_seen_on_its_day_and_not_the_day_before(seed):
     market = play(seed)

@@ -78,6 +78,7 @@ def perfect_row(move):
 
 
 @pytest.mark.quick_cases("0", "1", "2", "3")
+@pytest.mark.ci_cases("0", "1", "2", "3")
 @pytest.mark.parametrize("seed", range(20))
 def test_a_perfect_telling_has_no_fault(seed):
     market = play(seed, Shops.MOVING)

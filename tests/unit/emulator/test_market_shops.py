@@ -43,9 +43,10 @@ def rivals_of(market):
         yield history, [move for move in market.moves if move.rival == history.company.domain]
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("moving-18")
 @seeds
 @pytest.mark.parametrize("shops", Shops)
-@pytest.mark.proof
 def test_each_day_the_ads_give_each_product_the_amount_of_the_record(seed, shops):
     for history, moves in rivals_of(play(seed, shops)):
         on_sale = {}
@@ -60,6 +61,7 @@ def test_each_day_the_ads_give_each_product_the_amount_of_the_record(seed, shops
 
 
 @pytest.mark.quick_cases("0", "1", "2", "3")
+@pytest.mark.ci_cases("0", "1", "2", "3")
 @seeds
 def test_moving_shops_are_the_quiet_ones_and_each_makes_a_move(seed):
     quiet, moving = (play(seed, one) for one in (Shops.QUIET, Shops.MOVING))

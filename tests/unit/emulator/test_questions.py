@@ -62,7 +62,7 @@ def last_day(ad: Ad, calls: Calls) -> date:
     return datetime.fromtimestamp(last_us // 10**6, PACIFIC).date()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_platforms_overlap_and_two_of_them_are_not_enforced(calls):
     def found(*platforms):
         return {row["2"] for row in search(calls, BLUEBIRD, k14=platforms)["1"]}
@@ -76,9 +76,10 @@ def test_platforms_overlap_and_two_of_them_are_not_enforced(calls):
     assert found(1) == found(2) == every
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("KR-ads-950.example")
 @pytest.mark.parametrize("domain", [BLUEBIRD, MANY])
 @pytest.mark.parametrize("country", ["US", "DE", "GB", "KR"])
-@pytest.mark.proof
 def test_a_region_finds_exactly_the_ads_shown_there(
     calls: Calls, domain: str, country: str
 ) -> None:

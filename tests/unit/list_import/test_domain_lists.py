@@ -106,6 +106,8 @@ def test_other_files_are_recognised(beginning: bytes) -> None:
         understood(beginning + b"\n")
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("text1", "text3")
 @pytest.mark.parametrize(
     "text",
     [
@@ -115,7 +117,6 @@ def test_other_files_are_recognised(beginning: bytes) -> None:
         '\x0b","",\x0b","\n' * 20_000,
     ],
 )
-@pytest.mark.proof
 def test_no_text_takes_longer_than_its_length(text: str) -> None:
     """With a pattern that tries again from every letter, the first would take days."""
     assert understood(f"{text}\na.example")[-1] == "a.example"

@@ -304,8 +304,9 @@ def test_a_hidden_sheet_is_only_offered():
     assert (read.domains, read.others) == (BOTH, {"Old!Domain": 1})
 
 
-@pytest.mark.parametrize("corner", ["XFD1048576", "BZ1048576"])
 @pytest.mark.proof
+@pytest.mark.ci_cases("XFD1048576")
+@pytest.mark.parametrize("corner", ["XFD1048576", "BZ1048576"])
 def test_a_stray_cell_in_the_far_corner_cannot_end_the_process(corner):
     with pytest.raises(NotText, match="too large: the limit is 768 MiB of memory"):
         Read(xlsx(Sheet={"A1": "fir.example", corner: "x"}))
@@ -380,7 +381,7 @@ def test_the_unpacked_size_is_checked_before_unpacking():
         Read(file.getvalue())
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_workbook_with_too_many_rows_names_the_limit():
     with pytest.raises(NotText, match="250,000 rows"):
         Read(xlsx(Sheet=[[1]] * 250_001))
@@ -405,6 +406,7 @@ WRITTEN = st.lists(st.tuples(DOMAINS, FORMS), min_size=1, max_size=6)
 NOISE = st.sampled_from(["", "3.4K", "k.bauer", 'A "B"; C, D', "two\nlines", "bo@mail.example"])
 
 
+@pytest.mark.proof
 @given(
     written=WRITTEN,
     titles=st.lists(

@@ -321,7 +321,6 @@ def filtered_xls():
     return Path(__file__).with_name("filtered.xls").read_bytes()
 
 
-@pytest.mark.quick_cases("filtered_xlsx")
 @pytest.mark.parametrize("write", [filtered_xlsx, filtered_ods, filtered_xml, filtered_xls])
 def test_hidden_rows_are_left_out_and_counted_but_a_hidden_heading_applies(write):
     found = DomainList(BytesIO(write()))

@@ -64,7 +64,7 @@ def test_a_long_message_fits_and_counts_what_it_leaves_out():
     assert_fits("a", 45, 50)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @settings(max_examples=25)
 @example("🏔*", 150, 50)
 @given(st.text("a *@<&山🏔\n", min_size=1, max_size=4), st.integers(1, 80), st.integers(0, 50))

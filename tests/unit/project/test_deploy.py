@@ -64,7 +64,7 @@ def test_nginx_accepts_its_configuration(tmp_path: Path) -> None:
     assert "test is successful" in says("nginx", "-t", "-e", tmp_path / "log", "-c", whole)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_docker_compose_accepts_its_file(tmp_path: Path) -> None:
     require("Debian's docker-compose", found=shutil.which("docker-compose"))
     content = (ROOT / "docker-compose.yml").read_text("utf-8")
@@ -130,6 +130,7 @@ def install(tmp_path):
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("without")
 @pytest.mark.parametrize(
     ("options", "installs"), [([[], []], 2), ([["--no-ocr"], []], 0)], ids=["with", "without"]
 )
@@ -144,7 +145,7 @@ def test_the_installer_leaves_out_ocr_when_asked_and_remembers_that(
     assert settings.count("\nPPCFETCH_TRANSCRIBE=false\n") == (not installs)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_release_is_installed_again_only_if_it_no_longer_runs(tmp_path, install):
     install("one")
     install("one")
@@ -192,7 +193,7 @@ def test_an_update_names_once_the_lines_that_systemd_had_dropped(tmp_path, insta
     assert "READERS" not in install("new")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_an_update_that_would_refuse_the_settings_leaves_the_current_release(tmp_path, install):
     install("old")
     shutil.copy(Path(sys.executable).with_name("ppcfetch"), tmp_path)

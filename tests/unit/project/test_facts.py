@@ -36,6 +36,7 @@ def names_written_by(file):
     return names | {getattr(import_module(module), constant) for constant in constants}
 
 
+@pytest.mark.proof
 def test_exactly_the_names_that_are_written_are_listed_with_their_writers():
     listed = {
         (name.strip("`… "), (ROOT / "migrations" / link).resolve())

@@ -42,6 +42,8 @@ BROKEN = "def test_broken():\n    assert False\n"
 LIMIT = "test_rule.py::test_limit[a - b]"
 
 
+@pytest.mark.proof
+@pytest.mark.ci_cases("the recorded test is enough")
 @pytest.mark.parametrize(
     ("recorded", "new", "more", "noticed"),
     [
@@ -51,7 +53,6 @@ LIMIT = "test_rule.py::test_limit[a - b]"
         pytest.param("test_rule.py::test_broken", "1.5", BROKEN, "", id="it fails anyway"),
     ],
 )
-@pytest.mark.proof
 def test_a_recorded_test_counts_only_if_the_sabotage_makes_it_fail(  # noqa: PLR0917
     tmp_path, monkeypatch, recorded, new, more, noticed
 ) -> None:

@@ -17,6 +17,7 @@ OWNERS = {
 }
 
 
+@pytest.mark.quick_cases("lists|list_domains|list_watches|watches|visits-owners0")
 @pytest.mark.parametrize(("tables", "owners"), OWNERS.items())
 def test_only_their_subject_names_these_tables(tables, owners):
     named = re.compile(rf"\b(?:FROM|JOIN|INTO|UPDATE|TABLE|USING)\s+(?:\w+,\s*)*(?:{tables})\b")

@@ -62,7 +62,7 @@ def test_sixteen_bits_of_grey_stay_dark():
     assert shown(saved(Image.new("I;16", (9, 9), 50 * 257))).getpixel((4, 4)) == (50, 50, 50)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_largest_picture_is_scaled():
     assert shown(saved(Image.new("1", (5000, 5000)))).size == (800, 800)
 

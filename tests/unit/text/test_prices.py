@@ -200,7 +200,7 @@ def test_any_text_gives_amounts_that_are_in_it(text):
         assert text[amount.start : amount.end] == amount.written
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_symbols_are_those_of_the_installed_babel():
     assert SYMBOLS_FILE.read_text(encoding="utf-8") == symbols(), (
         "python -m tests.support.currencies"

@@ -16,6 +16,8 @@ from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, Done
 from tests.contract.database_rig import RealRig
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 NEW, ACTIVE, FRESH, STALE, FAILED = (
     DomainName(f"{name}.example") for name in ("new", "active", "fresh", "stale", "failed")
@@ -76,6 +78,7 @@ def test_each_requested_domain_gets_a_check_with_a_bulk_job(
     }
 
 
+@pytest.mark.quick
 def test_a_repeated_import_finds_its_own_checks_and_adds_none(postgres: RealRig) -> None:
     first = postgres.imports.request_checks([NEW, STALE], an_import())
 
@@ -140,7 +143,6 @@ def scanned(plan: dict[str, Any]) -> Iterator[str]:
         yield from scanned(below)
 
 
-@pytest.mark.proof
 def test_a_batch_finds_its_domains_by_key_however_many_are_stored(postgres: RealRig) -> None:
     for first in range(1, HELD, FILLED_AT_ONCE):
         postgres.run(FILL, first=first, last=first + FILLED_AT_ONCE - 1)

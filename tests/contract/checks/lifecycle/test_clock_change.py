@@ -43,6 +43,7 @@ def test_watched_domains_are_checked_again_once(postgres):
     assert sweep(postgres) == 0
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("is_corrected", [True, False])
 def test_a_failed_check_is_repeated_after_its_backoff_at_the_latest(postgres, is_corrected):
     watch(postgres, 7, 1)
@@ -58,6 +59,7 @@ def test_a_failed_check_is_repeated_after_its_backoff_at_the_latest(postgres, is
     assert sweep(postgres) == 1
 
 
+@pytest.mark.proof
 def test_a_person_may_check_again_and_has_their_budget_back_after_a_day(postgres):
     [(job, _)] = postgres.ask("shop.example", who=postgres.person(7)).jobs
     postgres.write(postgres.lease(job))

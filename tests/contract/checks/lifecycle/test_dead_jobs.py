@@ -24,6 +24,7 @@ def actions(postgres: RealRig, job_id: int) -> list[OperatorAction]:
     return [noted.action for noted in postgres.audit.about(f"job {job_id}")]
 
 
+@pytest.mark.proof
 def test_a_retry_is_recorded(postgres: RealRig) -> None:
     job_id = dead_job(postgres)
 
@@ -32,6 +33,7 @@ def test_a_retry_is_recorded(postgres: RealRig) -> None:
     assert actions(postgres, job_id) == [RETRY]
 
 
+@pytest.mark.proof
 def test_a_refused_retry_is_not_recorded(postgres: RealRig) -> None:
     job_id = dead_job(postgres)
     postgres.ask(reason=CheckReason.SCHEDULE)

@@ -15,6 +15,8 @@ from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.outcome import Dead
 from tests.contract.database_rig import Rig, an_ad
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 NOON = datetime.now(UTC).replace(hour=12, minute=0, second=0, microsecond=0) - 60 * DAY
 """Not fixed, since a check does not expect ads that may have aged out."""
@@ -57,6 +59,7 @@ def checkpoint_of(database: Rig, lease: Lease) -> Checkpoint:
     return Checkpoint.from_json(database.row(lease.job.id).checkpoint)
 
 
+@pytest.mark.quick_cases("fake")
 def test_a_complete_domain_is_read_again_down_to_its_mark_minus_an_overlap(database: Rig) -> None:
     read_whole(database, shown(1, 1), shown(2, 2))
 
@@ -205,6 +208,7 @@ def test_nothing_is_concluded_from_an_answer_with_almost_no_ads(
     assert (done.state, done.shrunk, done.unseen) == (CheckState.DONE, shrunk, unseen)
 
 
+@pytest.mark.quick_cases("two old ads stay")
 @pytest.mark.parametrize("old", [2, 200], ids=["two old ads stay", "many old ads stay"])
 def test_a_short_check_that_misses_the_running_ads_begins_a_takedown(postgres: Rig, old) -> None:
     staying = [shown(100 + n, 500 + n) for n in range(old)]
@@ -236,7 +240,7 @@ def test_the_ad_of_a_stranger_does_not_hide_a_takedown(postgres: Rig) -> None:
     assert [read_whole(postgres, stranger).lost for _ in range(3)] == [0, 2, 0]
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("short first-200")
 @pytest.mark.parametrize("overlap_hours", [72, 200])
 @pytest.mark.parametrize("is_full_first", [False, True], ids=["short first", "full first"])
 def test_a_takedown_is_confirmed_against_the_ads_that_raised_the_doubt(

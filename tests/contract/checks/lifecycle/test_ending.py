@@ -13,6 +13,8 @@ from ppcfetch.queue.ports import RetryResult
 from tests.contract.database_rig import LEASE, Rig, an_ad
 from tests.support.builders import NOON
 
+pytestmark = pytest.mark.proof
+
 
 def died(database: Rig, domain: str = "shop.example") -> tuple[int, int]:
     """Return a failed check and its dead job, which was tried twice."""
@@ -24,6 +26,7 @@ def died(database: Rig, domain: str = "shop.example") -> tuple[int, int]:
     return asked.check.id, job_id
 
 
+@pytest.mark.quick
 def test_cancelling_ends_the_job_under_a_new_fence_and_then_the_check(database: Rig) -> None:
     asked = database.ask()
     lease = database.lease(asked.jobs[0][0])
@@ -37,6 +40,7 @@ def test_cancelling_ends_the_job_under_a_new_fence_and_then_the_check(database: 
     assert check.finished_at is not None
 
 
+@pytest.mark.quick
 def test_the_holder_of_a_cancelled_job_can_write_no_more(database: Rig) -> None:
     asked = database.ask()
     lease = database.lease(asked.jobs[0][0])
@@ -46,6 +50,7 @@ def test_the_holder_of_a_cancelled_job_can_write_no_more(database: Rig) -> None:
         database.write(lease, [an_ad(1)])
 
 
+@pytest.mark.quick
 def test_after_a_complete_check_the_domain_is_checked(database: Rig) -> None:
     asked = database.ask()
     database.write(database.lease(asked.jobs[0][0]), last=True)

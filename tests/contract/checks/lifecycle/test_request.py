@@ -70,6 +70,7 @@ def test_a_second_request_joins_the_active_check(database: Rig) -> None:
     assert second == RequestedCheck(first.check, first.jobs, joined=True)
 
 
+@pytest.mark.proof
 def test_a_waiting_bulk_check_becomes_interactive_when_a_person_joins_it(
     database: Rig,
 ) -> None:
@@ -81,6 +82,7 @@ def test_a_waiting_bulk_check_becomes_interactive_when_a_person_joins_it(
     assert database.row(job_id).pool is Pool.INTERACTIVE
 
 
+@pytest.mark.quick_cases("postgres-schedule")
 @pytest.mark.parametrize("reason", [CheckReason.PERSON, CheckReason.SCHEDULE])
 def test_a_check_that_rests_is_due_at_once_when_a_person_joins_it(
     database: Rig, reason: CheckReason
@@ -94,6 +96,7 @@ def test_a_check_that_rests_is_due_at_once_when_a_person_joins_it(
     assert (resting.jobs, joined.jobs) == ((), ((job_id, Pool.INTERACTIVE),))
 
 
+@pytest.mark.proof
 def test_a_fresh_domain_is_refused_until_the_window_is_over(database: Rig) -> None:
     done = read_to_its_end(database)
     database.passes(DAY - MOMENT)
@@ -133,6 +136,7 @@ def test_nobody_can_have_more_active_checks_than_the_limit(database: Rig) -> Non
     assert not database.ask("three.example", who=8, limit=2).joined
 
 
+@pytest.mark.proof
 def test_joining_and_ended_checks_do_not_count_towards_the_limit(database: Rig) -> None:
     database.person(7)
     first = database.ask("one.example", who=7, limit=2)
@@ -146,6 +150,7 @@ def test_joining_and_ended_checks_do_not_count_towards_the_limit(database: Rig) 
     assert not database.ask("four.example", who=7, limit=2).joined
 
 
+@pytest.mark.proof
 def test_nobody_can_have_more_pages_read_in_a_day_than_the_budget(postgres: RealRig) -> None:
     [(job, _)] = postgres.ask("one.example", who=7).jobs
     lease = postgres.lease(job)
@@ -164,6 +169,7 @@ def test_nobody_can_have_more_pages_read_in_a_day_than_the_budget(postgres: Real
     assert not postgres.ask("five.example", who=7, pages_per_day=1).joined
 
 
+@pytest.mark.proof
 def test_a_check_that_has_stopped_uses_the_budget_of_one_day_only(postgres):
     [(job, _)] = postgres.ask("large.example", who=postgres.person(70)).jobs
     postgres.write(postgres.lease(job))

@@ -39,6 +39,7 @@ def ask_as(
     return postgres.checks.request(request)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("requested", "withdrawn", "continues"),
     [
@@ -59,6 +60,7 @@ def test_a_check_ends_with_its_last_request(
         assert (postgres.checks.get(check).state is CheckState.ACTIVE) is expected
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("reason", [CheckReason.COMMAND, CheckReason.IMPORT, CheckReason.SCHEDULE])
 def test_what_no_person_requested_first_continues_without_people(
     postgres: RealRig, reason: CheckReason
@@ -113,6 +115,7 @@ def test_a_domain_that_is_pruned_while_it_is_requested_is_added_again(
     assert (check.domain, check.state) == (SHOP, "active")
 
 
+@pytest.mark.proof
 def test_withdrawing_makes_room_for_another_check_but_not_for_more_pages(
     postgres: RealRig,
 ) -> None:

@@ -26,6 +26,8 @@ from tests.contract.pages_rig import (
 from tests.contract.recount import drift
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 NO_ROOM = """
 CREATE FUNCTION no_room() RETURNS trigger LANGUAGE plpgsql AS $$
@@ -78,7 +80,7 @@ def test_a_stale_consumer_cannot_write_a_page(engine: Engine) -> None:
     assert row(engine, "SELECT pages FROM jobs")["pages"] == 0
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("done")
 @pytest.mark.parametrize("state", ["queued", "cancelled", "dead", "done"])
 def test_no_page_is_saved_for_a_job_that_is_not_running(engine: Engine, state: str) -> None:
     lease = lease_of(engine)
@@ -216,6 +218,7 @@ def test_an_ad_that_appears_twice_in_a_check_is_counted_once(engine: Engine) -> 
     assert drift(engine) == {}
 
 
+@pytest.mark.quick
 def test_totals_are_kept_and_warnings_are_counted(engine: Engine) -> None:
     first = replace(page(total=TotalRange(200, 300)), warnings=("one", "two"))
 

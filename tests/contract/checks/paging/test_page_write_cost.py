@@ -9,6 +9,8 @@ from sqlalchemy import Engine, text
 from ppcfetch.infrastructure.database.engine import make_engine
 from tests.contract.pages_rig import ad, fetched, row
 
+pytestmark = pytest.mark.proof
+
 ADS = 20_000
 PAGE_SIZE = 100
 PICKED = range(1, ADS + 1, ADS // PAGE_SIZE)
@@ -51,7 +53,6 @@ def blocks(engine: Engine) -> int:
         return int(connection.execute(text(READ)).scalar_one())
 
 
-@pytest.mark.proof
 def test_plans_made_for_small_tables_do_not_read_large_ones(engine: Engine) -> None:
     with engine.begin() as connection:
         for table in ("ads", "advertisers", "domain_advertisers"):

@@ -47,7 +47,8 @@ def any_pages(draw: random.Random, *, count: int, ads: int) -> list[ArchivePage]
     return [*made[:-1], replace(made[-1], next_cursor=None)]
 
 
-@pytest.mark.quick_cases("0", "1")
+@pytest.mark.quick_cases("1")
+@pytest.mark.ci_cases("0", "1")
 @pytest.mark.parametrize("seed", range(12))
 def test_counters_equal_a_recount(engine: Engine, seed: int) -> None:
     draw = random.Random(seed)
@@ -58,6 +59,7 @@ def test_counters_equal_a_recount(engine: Engine, seed: int) -> None:
             assert drift(engine) == {}
 
 
+@pytest.mark.proof
 def test_concurrent_writes_of_shared_advertisers_neither_deadlock_nor_miscount(
     engine: Engine,
 ) -> None:

@@ -71,7 +71,7 @@ def described(engine: Engine) -> list[object]:
     return [comment, columns, inspector.get_pk_constraint("ads"), indexes, triggers]
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_same_is_stored_with_and_without_partitions(
     engine: Engine, plain: Engine, database_url: str
 ) -> None:

@@ -95,6 +95,7 @@ def last_fetch(worker):
     return worker.postgres.run(LAST_FETCH)[0]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("source", PROVIDERS)
 def test_what_a_short_first_check_misses_is_found_by_the_next(worker, source):
     start(worker, source)
@@ -108,6 +109,7 @@ def test_what_a_short_first_check_misses_is_found_by_the_next(worker, source):
     assert worker.postgres.run("SELECT count(*) FROM ads") == [(ADS,)]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("moving", "second_looks"), [(3, 0), (60, 1)])
 def test_a_refresh_looks_again_only_if_an_ad_could_be_missed_twice(worker, moving, second_looks):
     domain = "ads-1450.example"
@@ -126,6 +128,7 @@ def test_a_refresh_looks_again_only_if_an_ad_could_be_missed_twice(worker, movin
     assert worker.postgres.run("SELECT count(*) FROM ads") == [(1450,)]
 
 
+@pytest.mark.soak
 def test_a_long_first_check_and_later_checks_look_at_the_top_again_past_the_cache(worker):
     start(worker, "serpapi")
     worker.emulator.calls.behave("searches", Behaviour(churn_per_page=1))
@@ -135,6 +138,7 @@ def test_a_long_first_check_and_later_checks_look_at_the_top_again_past_the_cach
         assert (last_fetch(worker).found, last_fetch(worker).unseen) == (1950, 0)
 
 
+@pytest.mark.soak
 def test_an_empty_result_is_doubted_unless_an_earlier_check_had_it_too(worker):
     start(worker, "serpapi")
     check(worker, "ads-5.example")
@@ -147,6 +151,7 @@ def test_an_empty_result_is_doubted_unless_an_earlier_check_had_it_too(worker):
     assert last_fetch(worker).found == 5
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(("first", "second"), [*permutations(REAL_SOURCES, 2)])
 def test_a_change_of_source_within_a_check_changes_no_ad_and_makes_no_news(worker, first, second):
     start(worker, first)
@@ -195,6 +200,7 @@ def test_many_ads_within_one_second_keep_their_order_after_a_provider():
     assert keeps_order(Checkpoint(cursor="next", oldest=NOON), a_page(*ads))
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("kind", "fault", "calls"),
     [

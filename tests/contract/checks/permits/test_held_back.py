@@ -12,6 +12,7 @@ pytestmark = pytest.mark.proof
 _UNTIL_DUE = "SELECT due_at - now() FROM jobs WHERE pool = 'interactive' AND state = 'queued'"
 
 
+@pytest.mark.soak
 def test_one_message_that_is_lost_does_not_stop_its_pool(open_site):
     asks = [Ask(0, person, "look-up", f"of-{person}.example", 1450) for person in (2, 3)]
     site = open_site(Mix(asks)).start()

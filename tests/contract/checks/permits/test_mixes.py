@@ -22,6 +22,8 @@ from tests.contract.checks.permits.mix import (
     waiting_of,
 )
 
+pytestmark = pytest.mark.proof
+
 FIRST, END = map(int, os.environ.get("MIXES", "2:12").split(":"))
 EVERY_SECONDS = 37
 
@@ -66,7 +68,7 @@ def excess_over_the_rate(site):
     )
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.timeout(max(END - FIRST, 30) * 20)
 def test_people_wait_hardly_longer_than_the_rule_demands(open_site):
     ours, judged, estimates = [], [], []
@@ -92,7 +94,6 @@ def test_people_wait_hardly_longer_than_the_rule_demands(open_site):
     assert close >= 0.9
 
 
-@pytest.mark.proof
 def test_the_judge_objects_if_threads_race_for_permits(open_site):
     mix = THREE_LOOK_UPS
 

@@ -27,6 +27,7 @@ def until_served(site, asks):
     return [sent.ask for sent in site.sent if sent.at >= asks[-1].at]
 
 
+@pytest.mark.soak
 def test_three_look_ups_on_a_busy_site_lose_only_the_share_of_background_work(open_site):
     look_ups = THREE_LOOK_UPS.asks[-3:]
 
@@ -46,6 +47,7 @@ def test_everybody_sees_a_first_page_before_anybody_gets_a_second(open_site):
     assert len(sent) - len(people) <= 2
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("how", ["look-up", "watch"])
 def test_twenty_domains_of_one_person_do_not_delay_the_first_page_of_another(open_site, how):
     other = Ask(41, 4, "look-up", "other.example", 40)
@@ -54,6 +56,7 @@ def test_twenty_domains_of_one_person_do_not_delay_the_first_page_of_another(ope
     assert until_served(site, [other]) == [other]
 
 
+@pytest.mark.soak
 def test_first_pages_beyond_a_few_a_minute_take_turns_with_look_ups(open_site):
     long = Ask(0, 2, "look-up", "long.example", 1950)
     site = open_site(Mix([long, *many(10, 3, "look-up", 12)])).start()
@@ -64,6 +67,7 @@ def test_first_pages_beyond_a_few_a_minute_take_turns_with_look_ups(open_site):
     assert people[:9] == [3, 3, 3, 2, 3, 2, 3, 2, 3]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("how", ["schedule", "alert"])
 def test_what_is_due_for_one_person_does_not_wait_for_all_that_is_due_for_another(open_site, how):
     [own] = many(30, 4, how, 1)
@@ -72,6 +76,7 @@ def test_what_is_due_for_one_person_does_not_wait_for_all_that_is_due_for_anothe
     assert until_served(site, [own]) == [own]
 
 
+@pytest.mark.soak
 def test_a_person_gets_one_share_however_much_they_queue(open_site):
     theirs = [ask for how in ("list", "schedule", "alert") for ask in many(0, 3, how, 4)]
     site = open_site(Mix([*theirs, *many(1, 4, "list", 8)])).start()
@@ -83,6 +88,7 @@ def test_a_person_gets_one_share_however_much_they_queue(open_site):
     assert {ask.how for ask in later[:6:2]} == {"list", "schedule", "alert"}
 
 
+@pytest.mark.ci_cases("list-look-up")
 @pytest.mark.parametrize(
     ("theirs", "how"),
     [("list", "list"), ("list", "schedule"), ("list", "look-up"), ("look-up", "look-up")],
@@ -114,6 +120,7 @@ def test_a_long_look_up_becomes_background_work_after_its_pages_and_not_its_seco
     assert [pools[pages] for pages in (7, 8, 9)] == ["interactive", "bulk", "bulk"]
 
 
+@pytest.mark.soak
 def test_the_estimate_of_a_long_look_up_includes_the_wait_for_the_reserve(open_site):
     long = Ask(0, 2, "look-up", "long.example", 2450)
     site = open_site(Mix([long])).start()
@@ -126,6 +133,7 @@ def test_the_estimate_of_a_long_look_up_includes_the_wait_for_the_reserve(open_s
     assert site.served[long][21] == pytest.approx(expected, abs=5)
 
 
+@pytest.mark.soak
 def test_a_huge_domain_lets_the_rest_of_its_list_go_first_after_a_minute(open_site):
     huge, small = Ask(0, 2, "list", "a.example", HUGE), Ask(0, 2, "list", "b.example", 40)
 
@@ -145,6 +153,7 @@ def first_requests(site, count):
     return [site.mix.asks.index(sent.ask) for sent in site.sent[:count]]
 
 
+@pytest.mark.soak
 def test_twelve_answers_complete_the_client_first_and_then_every_shop_of_one_page(open_site):
     site = open_site(Mix(shops("rivals and client", 40, 850, 60, 250, 12, 90, 30, 20))).start()
 
@@ -199,6 +208,7 @@ def test_background_work_without_budget_leaves_the_rest_of_the_day_to_people(ope
     assert site.postgres.run("SELECT max(fence) < 12 FROM jobs") == [(True,)]
 
 
+@pytest.mark.soak
 def test_jobs_in_line_go_on_when_the_rate_limit_is_taken_away(open_site):
     site = open_site(Mix(many(0, 2, "list", 12))).start()
     site.run(lambda: len(site.postgres.run(IN_LINE)) == 11 and site.now > 1, limit=60)
@@ -215,6 +225,7 @@ def test_jobs_in_line_go_on_when_the_rate_limit_is_taken_away(open_site):
     assert site.now - began < 5
 
 
+@pytest.mark.soak
 def test_a_check_that_starts_again_remembers_it_while_it_waits(open_site):
     look_up = Ask(0, 2, "look-up", "long.example", 950)
     site = open_site(Mix([look_up]))

@@ -12,6 +12,8 @@ from tests.contract.database_rig import RealRig
 from tests.contract.pages_rig import ad, fetched
 from tests.support.told import read_told
 
+pytestmark = pytest.mark.proof
+
 DAY = timedelta(days=1)
 SHOP = DomainName("shoes.example")
 
@@ -36,7 +38,6 @@ SELECT setval(pg_get_serial_sequence('fetches', 'id'), 2)
 """
 
 
-@pytest.mark.proof
 def test_only_those_advertisers_are_news_that_were_before(empty_database_url):
     migrate.upgrade(empty_database_url, to="0022")
     postgres = RealRig(empty_database_url)

@@ -112,7 +112,7 @@ def test_what_cannot_be_restored_is_named_and_changes_nothing(
         back_up(empty_database_url, BytesIO())
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_full_disk_leaves_the_older_backup(database_url: str, tmp_path: Path) -> None:
     file = tmp_path / "ads.backup"
     file.write_text(older := '{"ppcfetch_backup": 1}')

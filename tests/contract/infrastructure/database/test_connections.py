@@ -107,6 +107,7 @@ def test_idle_connections_are_given_back_but_one(postgres, make):
         wait_until(lambda: sessions(postgres) == 1, describe="one is left")
 
 
+@pytest.mark.proof
 def test_readers_share_connections_that_come_back_and_open_more_beside_slow_ones(postgres, make):
     def echo(number):
         with snapshot(engine) as connection:
@@ -122,6 +123,7 @@ def test_readers_share_connections_that_come_back_and_open_more_beside_slow_ones
         assert echo(7) == 7
 
 
+@pytest.mark.proof
 def test_threads_take_turns_when_the_server_has_no_more_slots(postgres, make):
     postgres.run("CREATE ROLE few LOGIN PASSWORD 'any' CONNECTION LIMIT 2")
     engine = make(url_of(postgres.engine, username="few", password="any"), pool_size=6)
@@ -243,6 +245,7 @@ def test_a_busy_pool_names_the_server_that_it_waits_for(postgres, make):
             link.heal(drop=False)
 
 
+@pytest.mark.proof
 def test_threads_that_outlive_an_engine_leave_no_connection_open(database_url):
     with ExitStack() as stack:
         engine = open_engine(stack, database_url, "outlived", size=2)
@@ -277,6 +280,7 @@ VALUES = {
 }
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("is_pooled", [False, True])
 def test_settings_of_a_shared_database_change_no_value(postgres, make, is_pooled):
     url, alter = url_of(postgres.engine), f'ALTER DATABASE "{postgres.engine.url.database}"'
@@ -296,6 +300,7 @@ def test_settings_of_a_shared_database_change_no_value(postgres, make, is_pooled
                 assert raw.execute(asked).fetchone() == expected
 
 
+@pytest.mark.proof
 def test_the_probe_notices_a_refused_login_and_overlooks_a_full_server(postgres):
     postgres.run("CREATE ROLE probed LOGIN PASSWORD 'any'")
     now = 0

@@ -6,6 +6,8 @@ import pytest
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 EARLIER = """
 INSERT INTO domains (domain, checked_at) VALUES ('asks', NULL), ('rests', NULL), ('known', now());
 INSERT INTO jobs (id, kind, pool, subject, due_at) OVERRIDING SYSTEM VALUE VALUES
@@ -16,7 +18,6 @@ INSERT INTO fetches (domain, reason, job_id) SELECT subject, 'person', id FROM j
 """
 
 
-@pytest.mark.proof
 def test_postponed_checks_still_wait_and_other_first_checks_will_ask(empty_database_url):
     migrate.upgrade(empty_database_url, to="0034")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

@@ -6,6 +6,8 @@ import pytest
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 EARLIER = """
 INSERT INTO users (id, email, password_hash, operator)
 VALUES (1, 'ada@mail.example', 'x', false), (2, 'olga@mail.example', 'x', true);
@@ -21,7 +23,6 @@ VALUES (1, 1, 'a.example', '2026-01-01', '2026-01-31');
 """
 
 
-@pytest.mark.proof
 def test_an_upgrade_keeps_verdicts_and_links_and_weighs_the_evidence_again(empty_database_url):
     migrate.upgrade(empty_database_url, to="0022")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

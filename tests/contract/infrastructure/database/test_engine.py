@@ -101,6 +101,7 @@ def test_a_rejected_password_is_not_shown(postgres: RealRig) -> None:
     assert "opensesame" not in str(caught.value)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     "statements",
     [
@@ -205,6 +206,7 @@ def idle(postgres: RealRig) -> bool:
     )
 
 
+@pytest.mark.proof
 def test_a_request_is_stored_although_the_answer_to_its_commit_was_lost(
     postgres: RealRig,
 ) -> None:

@@ -9,6 +9,8 @@ from ppcfetch.infrastructure.database.grants import TABLE_PRIVILEGES, LoginPurpo
 from tests.support.logins import as_login
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 HELD = """
 SELECT grantee, table_name, column_name, privilege_type FROM information_schema.column_privileges
 WHERE table_schema = 'public'
@@ -76,7 +78,6 @@ def test_an_upgrade_repairs_rights_that_are_missing_or_too_wide(owner, database_
         assert set(owner.execute(HELD)) == right, damage
 
 
-@pytest.mark.proof
 def test_what_an_administrator_set_up_is_left_alone(owner, database_url):
     owner.execute("CREATE TABLE orders (id int); GRANT ALL ON orders TO test_workers")
     owner.execute("GRANT ALL ON ALL TABLES IN SCHEMA public TO test_site")
@@ -111,6 +112,7 @@ def executable_by(connection, role):
     return {name for (name,) in connection.execute(EXECUTABLE_AS_OWNER, [role])}
 
 
+@pytest.mark.quick_cases("upgrade")
 @pytest.mark.parametrize("command", ["upgrade", "grant"])
 def test_only_writers_may_execute_a_function_with_the_owners_rights(owner, database_url, command):
     owner.execute("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO PUBLIC, ppcfetch_reader")
@@ -124,7 +126,6 @@ def test_only_writers_may_execute_a_function_with_the_owners_rights(owner, datab
     assert executable_by(owner, "test_site") == executable_by(owner, "test_workers") == HIDING
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     "right",
     [

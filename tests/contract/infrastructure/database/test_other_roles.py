@@ -12,6 +12,8 @@ from tests.contract.infrastructure.database.test_schemas import backup_of, run, 
 from tests.support.logins import as_login
 from tests.support.partitioning import STEPS, take_step
 
+pytestmark = pytest.mark.proof
+
 RIGHTS_OF = """
 SELECT pg_describe_object(classid, objid, objsubid) FROM pg_shdepend
 WHERE refobjid = '{}'::regrole AND deptype = 'a'
@@ -57,7 +59,6 @@ def test_the_shared_role_has_no_rights_after_an_installation_or_a_restore(
     assert rights_of(database_url) == rights_of(empty_database_url) == set()
 
 
-@pytest.mark.proof
 def test_an_upgrade_takes_the_shared_role_off_other_programs_tables_too(empty_database_url):
     url, members = empty_database_url, "SELECT roleid, member FROM pg_auth_members ORDER BY 1, 2"
     run(url, 'CREATE TABLE "100% :off" (id serial); CREATE MATERIALIZED VIEW totals AS SELECT 1')
@@ -73,7 +74,6 @@ def test_an_upgrade_takes_the_shared_role_off_other_programs_tables_too(empty_da
     assert run(url, members) == memberships
 
 
-@pytest.mark.proof
 def test_an_ordinary_login_revokes_what_it_has_granted(database_url, plain_url):
     address = make_url(database_url).set(database=make_url(plain_url).database)
     as_administrator = address.render_as_string(hide_password=False).replace(" ", "%20")
@@ -87,7 +87,6 @@ def test_an_ordinary_login_revokes_what_it_has_granted(database_url, plain_url):
     assert rights_of(plain_url) == {"table theirs"}
 
 
-@pytest.mark.proof
 def test_installing_without_the_right_to_create_roles_warns_of_nothing(plain_url):
     with capture_logs() as logged:
         migrate.upgrade(plain_url)
@@ -95,7 +94,6 @@ def test_installing_without_the_right_to_create_roles_warns_of_nothing(plain_url
     assert logged == []
 
 
-@pytest.mark.proof
 def test_an_older_installation_in_another_schema_keeps_the_role(empty_database_url):
     set_path(empty_database_url, "older")
     install_0_16(empty_database_url)
@@ -108,7 +106,6 @@ def test_an_older_installation_in_another_schema_keeps_the_role(empty_database_u
     assert rights_of(empty_database_url) == before
 
 
-@pytest.mark.quick_cases("install")
 @pytest.mark.usefixtures("with_anon")
 @pytest.mark.parametrize("command", ["install", "restore"])
 def test_new_tables_inherit_no_default_privileges(database_url, empty_database_url, command):
@@ -123,7 +120,6 @@ def test_new_tables_inherit_no_default_privileges(database_url, empty_database_u
     assert run(empty_database_url, OPEN_TO_ANON) == [("orders",)]
 
 
-@pytest.mark.proof
 @pytest.mark.usefixtures("with_anon")
 def test_an_upgrade_keeps_existing_grants_and_adds_none(empty_database_url):
     migrate.upgrade(empty_database_url, to="0001")
@@ -149,6 +145,7 @@ def test_partitioning_keeps_the_rights_on_ads_and_inherits_none(database_url):
     assert rights_of(database_url) == set()
 
 
+@pytest.mark.quick
 def test_our_logins_join_no_role_and_lose_other_programs_sequences(database_url):
     run(database_url, "CREATE TABLE orders (id serial); CREATE TABLE notes (id serial)")
     run(database_url, "CREATE SEQUENCE invoices")

@@ -74,6 +74,7 @@ def test_the_beginning_of_the_records_is_not_stated_as_a_fact():
     assert shown_day(datetime.fromtimestamp(1635145201, UTC)) == "25 Oct 2021"
 
 
+@pytest.mark.proof
 def test_days_need_no_time_zone_database_of_the_system():
     code = "from ppcfetch.days import *; print(start_of(date(2026, 7, 1)))"
     bare = {**os.environ, "PYTHONTZPATH": ""}

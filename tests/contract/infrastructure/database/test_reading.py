@@ -28,6 +28,7 @@ def planned_once(statement):
     return text(f"{PLAN_ONCE_MARKER} {statement}")
 
 
+@pytest.mark.proof
 def test_only_a_marked_statement_keeps_its_plan_from_one_transaction_to_the_next(engine):
     for number in range(10):
         assert read(engine, planned_once(QUERY), domain=f"{number}.example") == [(0,)]
@@ -46,6 +47,7 @@ def test_a_marked_statement_is_planned_for_a_long_array(engine):
     assert read(engine, PREPARED) == [(2, 0)]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("mark", [planned_once, text])
 def test_each_statement_gets_its_mode_after_one_that_failed(engine, mark):
     modes = {planned_once: "force_generic_plan", text: "auto"}

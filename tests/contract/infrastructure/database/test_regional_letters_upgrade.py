@@ -8,6 +8,8 @@ from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.lists.summary import store_missing_summaries
 
+pytestmark = pytest.mark.proof
+
 PERSIAN, ARABIC = "\u06a9\u06cc\u0627", "\u0643\u064a\u0627"
 STORED = f"""
 INSERT INTO users (id, email, password_hash) VALUES (1, 'ann@mail.example', '');
@@ -30,7 +32,6 @@ DELETE FROM brand_queue;
 """  # noqa: S608 -- our own text
 
 
-@pytest.mark.proof
 def test_an_upgrade_indexes_regional_forms_and_judges_names_again(empty_database_url):
     migrate.upgrade(empty_database_url, to="0034")
     engine = create_engine(empty_database_url)

@@ -6,6 +6,8 @@ import pytest
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 # Elm is a client in every list. List 1 has a rival, and the others have no roles.
 EARLIER = """
 INSERT INTO users (id, email, password_hash) VALUES (1, 'ann@mail.example', 'x');
@@ -22,7 +24,6 @@ VALUES (1, 1, 'fir', now(), now(), '{ash,elm}'), (1, 2, 'fir', now(), now(), NUL
 """
 
 
-@pytest.mark.proof
 def test_clients_are_unticked_unless_the_list_has_no_roles(empty_database_url):
     migrate.upgrade(empty_database_url, to="0086")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

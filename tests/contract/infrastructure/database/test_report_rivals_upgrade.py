@@ -6,6 +6,8 @@ import pytest
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 # Ann saved her form in February, and her colleague Ben in April. Yew joined the list in between,
 # and it is not known when Ash did. Cat can only read the list.
 EARLIER = """
@@ -26,7 +28,6 @@ VALUES (2, 1, 'fir', now(), now(), '{elm,oak}')
 """
 
 
-@pytest.mark.proof
 def test_a_rival_is_hidden_if_an_editor_left_it_out_while_it_was_listed(empty_database_url):
     migrate.upgrade(empty_database_url, to="0090")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

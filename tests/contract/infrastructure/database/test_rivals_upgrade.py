@@ -6,6 +6,8 @@ import pytest
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 EARLIER = """
 INSERT INTO users (id, email, password_hash) OVERRIDING SYSTEM VALUE
 VALUES (1, 'ada@mail.example', ''), (2, 'bob@mail.example', '');
@@ -24,7 +26,6 @@ INSERT INTO brand_alerts (user_id, domain, words, searches) VALUES (1, 'guarded'
 """
 
 
-@pytest.mark.proof
 def test_rows_become_rivals_by_their_owners_reports_and_lists_stay_closed(empty_database_url):
     migrate.upgrade(empty_database_url, to="0034")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

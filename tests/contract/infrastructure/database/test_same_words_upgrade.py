@@ -10,6 +10,8 @@ from ppcfetch.catalogue.search.ads import find_ads
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.infrastructure.database import migrate
 
+pytestmark = pytest.mark.proof
+
 STORED = """
 INSERT INTO users (id, email, password_hash) VALUES (1, 'ann@mail.example', '');
 INSERT INTO brand_alerts (user_id, domain, words, searches, scan_after, planned_at)
@@ -38,7 +40,6 @@ WHERE creative_id = 'CR4'
 """
 
 
-@pytest.mark.proof
 def test_an_upgrade_indexes_stored_words_and_keeps_what_details_said(empty_database_url):
     migrate.upgrade(empty_database_url, to="0022")
     engine = create_engine(empty_database_url, isolation_level="AUTOCOMMIT")

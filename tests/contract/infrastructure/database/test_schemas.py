@@ -85,6 +85,7 @@ def test_an_older_schema_is_not_blamed_for_a_table_that_it_does_not_have_yet(emp
         backup_of(empty_database_url)
 
 
+@pytest.mark.soak
 def test_alembics_table_may_be_further_along_the_path(database_url, empty_database_url):
     run(database_url, f"{ADD_ROW}; CREATE SCHEMA old; ALTER TABLE alembic_version SET SCHEMA old")
     set_path(database_url, "public", "old")
@@ -95,6 +96,7 @@ def test_alembics_table_may_be_further_along_the_path(database_url, empty_databa
     assert run(empty_database_url, NAMES) == [("Shop",)]
 
 
+@pytest.mark.soak
 def test_missing_views_do_not_fail_the_backup(database_url, empty_database_url):
     views = "SELECT string_agg(viewname, ', ' ORDER BY viewname) FROM pg_views"
     views += " WHERE schemaname = 'public'"
@@ -137,6 +139,7 @@ def test_an_upgrade_creates_everything_beside_our_tables(empty_database_url, sch
     ]
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("schema", ["Ads", "our ads, 100% :a \"b\".c 'd'"])
 def test_a_schema_whose_name_needs_quotes_is_backed_up_and_restored(
     database_url, empty_database_url, schema

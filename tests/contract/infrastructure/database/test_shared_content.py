@@ -7,6 +7,8 @@ from psycopg.rows import dict_row
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 READ_APART = """
 INSERT INTO domains (domain) VALUES ('a.example'), ('AR1');
 INSERT INTO ads (domain, advertiser_id, creative_id, format, preview_kind,
@@ -39,7 +41,6 @@ DELETE FROM brand_queue;
 """
 
 
-@pytest.mark.proof
 def test_an_upgrade_merges_the_copies_of_an_ad(empty_database_url):
     migrate.upgrade(empty_database_url, to="0022")
     with psycopg.connect(libpq(empty_database_url), autocommit=True, row_factory=dict_row) as db:

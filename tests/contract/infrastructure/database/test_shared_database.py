@@ -31,6 +31,7 @@ def other_program(empty_database_url):
         yield connection
 
 
+@pytest.mark.quick_cases("CREATE TABLE alembic_version (version_num text)-alembic_version")
 @pytest.mark.parametrize(
     ("theirs", "named"),
     [
@@ -52,7 +53,7 @@ def test_taken_names_are_refused_and_named(empty_database_url, other_program, th
     assert other_program.execute(COUNT_TABLES).fetchone() == before
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize("revision", ["ae1027a6acf", "0001"])
 def test_a_schema_of_its_own_is_enough(empty_database_url, other_program, revision):
     other_program.execute(f"{at(revision)}; CREATE TABLE users (); CREATE TABLE jobs ()")
@@ -66,6 +67,7 @@ def test_a_schema_of_its_own_is_enough(empty_database_url, other_program, revisi
     assert other_program.execute(COUNT_TABLES).fetchone() == (3,)
 
 
+@pytest.mark.proof
 def test_tables_that_an_earlier_release_left_in_two_schemas_are_ours(database_url):
     """Up to 0.16.0, an empty `alembic_version` further along the search path was used as ours."""
     with psycopg.connect(libpq(database_url)) as connection:
@@ -75,6 +77,7 @@ def test_tables_that_an_earlier_release_left_in_two_schemas_are_ours(database_ur
     assert migrate.revision(database_url) == migrate.head()
 
 
+@pytest.mark.proof
 def test_every_name_that_a_migration_creates_is_looked_for(empty_database_url, other_program):
     sql = "".join(file.read_text() for file in ROOT.glob("migrations/versions/*.sql"))
     names = sorted(set(re.findall(r"CREATE (?:UNLOGGED )?(?:TABLE|VIEW|SEQUENCE) (\w+)", sql)))

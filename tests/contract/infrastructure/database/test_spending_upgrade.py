@@ -6,6 +6,8 @@ import pytest
 from ppcfetch.infrastructure.database import migrate
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 EARLIER = """
 INSERT INTO quota (source) VALUES ('serpapi');
 INSERT INTO domains (domain) VALUES ('unasked'), ('agreed');
@@ -17,7 +19,6 @@ SELECT subject, 'command', id, 5000, 6000 FROM jobs
 """
 
 
-@pytest.mark.proof
 def test_only_an_agreed_check_gets_the_ceiling_of_its_size(empty_database_url):
     migrate.upgrade(empty_database_url, to="0043")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

@@ -39,6 +39,7 @@ def echo(text):
     return t"SELECT {fragment}, '100%' || {text}, CAST({[text, text]} AS text[]), 7 % 4"
 
 
+@pytest.mark.proof
 @given(text=TEXTS, plan_once=st.booleans())
 @example(text="'; DROP TABLE users; --", plan_once=False)
 def test_no_text_in_a_value_changes_a_statement(engine, text, plan_once):
@@ -49,6 +50,7 @@ def test_no_text_in_a_value_changes_a_statement(engine, text, plan_once):
     assert tuple(row) == (text, f"100%{text}", [text, text], 3)
 
 
+@pytest.mark.proof
 @given(text=TEXTS)
 def test_constants_and_names_arrive_as_they_are(engine, text):
     member = StrEnum("Kind", {"ONLY": text}).ONLY
@@ -105,6 +107,7 @@ def test_a_string_may_stand_for_a_time_or_for_json(connection):
     )
 
 
+@pytest.mark.proof
 def test_an_error_does_not_quote_the_values(connection):
     secret = "hunter2"
 

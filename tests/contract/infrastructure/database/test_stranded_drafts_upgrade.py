@@ -10,6 +10,8 @@ from ppcfetch.infrastructure.database import migrate
 from ppcfetch.reports.saved_form import ReplacedText
 from tests.support.servers.embedded import libpq
 
+pytestmark = pytest.mark.proof
+
 CLIENTS = ["untouched", "new period", "continued", "rewritten", "edited since"]
 LIST = """
 WITH author AS (
@@ -37,7 +39,6 @@ def draft(comment, month=6):
     return json.dumps({"period": period, "comment": comment, "ticked": [], "edits": {}})
 
 
-@pytest.mark.proof
 def test_the_later_draft_wins_and_a_comment_that_it_replaces_is_kept(empty_database_url):
     migrate.upgrade(empty_database_url, to="0065")
     with psycopg.connect(libpq(empty_database_url), autocommit=True) as connection:

@@ -106,7 +106,7 @@ def test_a_server_that_was_moved_or_copied_is_passed_over(folder, change):
     assert find_bin_dir(POSTGRES, folder / "new") is None
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_only_a_missing_server_is_fetched_and_an_installed_one_comes_first(folder):
     def run(**settings):
         command = [sys.executable, "-c", BEFORE_MAKE_RUN]
@@ -138,7 +138,7 @@ def install_postgres_15(folder):
     script(folder / "initdb", "exit 1")
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ("major", "stream_program", "expected"),
     [

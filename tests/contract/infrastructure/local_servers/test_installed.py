@@ -33,6 +33,7 @@ def postgres(folder, installed):
 
 
 @pytest.mark.proof
+@pytest.mark.ci_cases("to the wheel")
 @pytest.mark.parametrize("order", [1, -1], ids=["from the wheel", "to the wheel"])
 def test_data_opens_when_another_build_takes_over(folder, order):
     first, second = (EmbeddedPostgres, ChosenPostgres)[::order]
@@ -82,7 +83,7 @@ def test_a_new_folder_gets_the_postgresql_of_the_machine(folder):
     assert program_of(folder, "postgres") == str(installed[0].program)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_wheel_steps_in_for_a_broken_server_and_keeps_the_folder(folder):
     broken = Installed(Path("/nowhere/postgres"), (16, 1))
     for installed in ([broken], postgres_servers()):

@@ -71,7 +71,7 @@ def test_it_takes_new_connections_after_a_log_out(server):
     assert Postgres().get(server.url) == "kept"
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_it_starts_although_its_process_id_is_now_another_programs(server, stranger):
     server.start()
 
@@ -105,7 +105,7 @@ def test_no_second_server_starts_beside_a_survivor(server, lost):
     assert Postgres().get(server.url) == "kept"
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_no_second_server_starts_beside_one_process_of_a_killed_one(server):
     log_out(server)
     children = psutil.Process(server.pid).children()

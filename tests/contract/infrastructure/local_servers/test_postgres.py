@@ -33,6 +33,8 @@ from tests.support.servers.chosen import (
 from tests.support.servers.embedded import libpq, short_folder
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 _AS_ROOT = os.geteuid() == 0
 
 
@@ -71,7 +73,6 @@ def _modes(*folders: Path) -> list[int]:
     return [stat.S_IMODE(folder.stat().st_mode) for folder in folders]
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize(
     ("name", "value"),
     [
@@ -106,6 +107,7 @@ def test_everyone_needs_a_password(module_server: EmbeddedPostgres) -> None:
     assert methods == {"scram-sha-256"}
 
 
+@pytest.mark.quick
 def test_it_never_runs_as_root(module_server: EmbeddedPostgres) -> None:
     process = psutil.Process(module_server.pid)
 
@@ -115,7 +117,6 @@ def test_it_never_runs_as_root(module_server: EmbeddedPostgres) -> None:
     assert process.gids().real != 0 or not _AS_ROOT
 
 
-@pytest.mark.proof
 def test_a_private_parent_folder_works_and_stays_private(
     closed: Path,
 ) -> None:
@@ -135,7 +136,6 @@ def test_a_private_parent_folder_works_and_stays_private(
     assert place.is_relative_to(folder) is not _AS_ROOT
 
 
-@pytest.mark.proof
 def test_programs_in_a_private_folder_run_from_a_copy_that_only_root_can_change(
     closed: Path, parent: Path
 ) -> None:
@@ -155,7 +155,6 @@ def test_programs_in_a_private_folder_run_from_a_copy_that_only_root_can_change(
 
 
 @pytest.mark.skipif(not _AS_ROOT, reason="an ordinary user runs every other test as such")
-@pytest.mark.proof
 def test_an_ordinary_user_needs_no_rights(closed: Path) -> None:
     nobody = pwd.getpwnam("nobody")
     account = SystemUser(nobody.pw_uid, nobody.pw_gid, needs_switch=True)
@@ -173,7 +172,6 @@ def test_an_ordinary_user_needs_no_rights(closed: Path) -> None:
 
 
 @pytest.mark.skipif(not _AS_ROOT, reason="only root puts data outside its folder")
-@pytest.mark.proof
 def test_a_moved_folder_finds_its_data_and_a_copied_one_is_refused(closed: Path) -> None:
     with ChosenPostgres(closed / "one", durable=False) as server:
         Postgres().put(server.url, "kept")
@@ -188,7 +186,6 @@ def test_a_moved_folder_finds_its_data_and_a_copied_one_is_refused(closed: Path)
     moved.destroy()
 
 
-@pytest.mark.proof
 def test_it_starts_although_a_power_cut_has_garbled_its_process_id(
     server: EmbeddedPostgres,
 ) -> None:
@@ -200,7 +197,7 @@ def test_it_starts_although_a_power_cut_has_garbled_its_process_id(
     assert server.answers()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_it_starts_although_its_old_process_id_belongs_to_another_process(
     server: EmbeddedPostgres,
 ) -> None:
@@ -222,7 +219,7 @@ def test_it_starts_although_its_old_process_id_belongs_to_another_process(
             other.kill()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_it_starts_although_processes_of_the_killed_server_are_left(
     server: EmbeddedPostgres,
 ) -> None:
@@ -241,7 +238,7 @@ def test_it_starts_although_processes_of_the_killed_server_are_left(
     assert Postgres().get(server.url) == "kept"
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_an_interrupted_set_up_is_repeated(parent: Path) -> None:
     folder = parent / "database"
     (folder / "data.new").mkdir(parents=True)
@@ -252,7 +249,6 @@ def test_an_interrupted_set_up_is_repeated(parent: Path) -> None:
     assert not {"data.new", "secret"} & {path.name for path in folder.iterdir()}
 
 
-@pytest.mark.proof
 def test_a_lost_password_is_named_in_the_error(server: EmbeddedPostgres) -> None:
     server.stop()
     (server.folder / "password").unlink()
@@ -261,7 +257,7 @@ def test_a_lost_password_is_named_in_the_error(server: EmbeddedPostgres) -> None
         server.start()
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_failed_start_quotes_its_own_cause(server: EmbeddedPostgres) -> None:
     server.stop()
     (server.folder / "data" / "pg_notify").rmdir()  # Some ways of copying drop empty folders.
@@ -273,7 +269,6 @@ def test_a_failed_start_quotes_its_own_cause(server: EmbeddedPostgres) -> None:
         server.start()
 
 
-@pytest.mark.proof
 def test_a_client_that_was_turned_away_is_not_the_cause(server: EmbeddedPostgres) -> None:
     server.stop()
     log = "PANIC:  bad checkpoint\nFATAL:  the database system is starting up\nLOG:  shut down"
@@ -284,7 +279,6 @@ def test_a_client_that_was_turned_away_is_not_the_cause(server: EmbeddedPostgres
         EmbeddedPostgres(server.folder, installed=[Installed(program, (int(version), 0))]).start()
 
 
-@pytest.mark.proof
 def test_data_of_another_release_is_named_in_the_error(server: EmbeddedPostgres) -> None:
     server.stop()
     (server.folder / "data" / "PG_VERSION").write_text("17\n")

@@ -24,6 +24,8 @@ from tests.contract.infrastructure.local_servers.servers_rig import (
 )
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 
 @pytest.fixture(params=[Valkey(), Postgres()], ids=lambda kind: kind.name)
 def kind(request: pytest.FixtureRequest) -> Kind:
@@ -46,7 +48,7 @@ def server(kind: Kind, folder: Path, copy_cluster) -> Iterator[EmbeddedServer]:
     made.destroy()
 
 
-@pytest.mark.quick_cases("valkey")
+@pytest.mark.ci_cases("valkey")
 def test_it_answers_at_its_address_and_stop_leaves_no_process(
     kind: Kind, server: EmbeddedServer, folder: Path
 ) -> None:
@@ -62,7 +64,7 @@ def test_it_answers_at_its_address_and_stop_leaves_no_process(
     assert not socket.exists()
 
 
-@pytest.mark.quick_cases("valkey")
+@pytest.mark.ci_cases("valkey")
 def test_data_and_address_survive_a_kill(kind: Kind, server: EmbeddedServer) -> None:
     kind.put(server.url, "kept")
     address = server.url
@@ -75,7 +77,6 @@ def test_data_and_address_survive_a_kill(kind: Kind, server: EmbeddedServer) -> 
     assert kind.get(address) == "kept"
 
 
-@pytest.mark.proof
 def test_a_suspended_server_is_alive_without_answering_and_can_be_stopped(
     server: EmbeddedServer, folder: Path
 ) -> None:
@@ -90,7 +91,6 @@ def test_a_suspended_server_is_alive_without_answering_and_can_be_stopped(
     assert processes_in(folder) == []
 
 
-@pytest.mark.quick_cases("valkey-", "valkey-guess")
 @pytest.mark.parametrize("wrong", ["guess", ""])
 def test_it_refuses_clients_without_the_right_password(
     kind: Kind, server: EmbeddedServer, wrong: str
@@ -101,7 +101,6 @@ def test_it_refuses_clients_without_the_right_password(
     assert not kind.refuses(server.url)
 
 
-@pytest.mark.quick_cases("valkey")
 def test_the_password_is_in_no_process_argument_and_in_private_files_only(
     server: EmbeddedServer, folder: Path
 ) -> None:
@@ -124,7 +123,6 @@ def test_the_password_is_in_no_process_argument_and_in_private_files_only(
     assert secret not in server.log.read_text()
 
 
-@pytest.mark.quick_cases("valkey")
 def test_only_the_servers_user_may_enter_the_sockets_folder(
     server: EmbeddedServer, folder: Path
 ) -> None:
@@ -134,7 +132,6 @@ def test_only_the_servers_user_may_enter_the_sockets_folder(
     assert socket.stat().st_uid == psutil.Process(server.pid).uids().real
 
 
-@pytest.mark.proof
 def test_a_socket_folder_that_another_user_could_have_made_is_not_used(
     kind: Kind, server: EmbeddedServer, folder: Path
 ) -> None:
@@ -153,7 +150,6 @@ def test_a_socket_folder_that_another_user_could_have_made_is_not_used(
         remembered.rmdir()
 
 
-@pytest.mark.quick_cases("valkey")
 def test_a_second_process_cannot_use_a_folder_that_is_in_use(
     kind: Kind, server: EmbeddedServer, folder: Path
 ) -> None:
@@ -166,7 +162,7 @@ def test_a_second_process_cannot_use_a_folder_that_is_in_use(
     assert kind.get(server.url) == "undisturbed"
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("valkey")
 def test_a_stopped_server_does_not_disturb_the_next_one(
     kind: Kind, server: EmbeddedServer, folder: Path
 ) -> None:
@@ -181,7 +177,7 @@ def test_a_stopped_server_does_not_disturb_the_next_one(
         assert kind.get(successor.url) == "undisturbed"
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("valkey")
 def test_a_server_ends_with_its_owner(kind: Kind, folder: Path) -> None:
     with foreign_owner(kind.name, folder, program=kind.program) as (owner, server, _):
         assert server in processes_in(folder)
@@ -191,7 +187,7 @@ def test_a_server_ends_with_its_owner(kind: Kind, folder: Path) -> None:
         wait_until(lambda: not processes_in(folder), describe="the server ended with its owner")
 
 
-@pytest.mark.quick_cases("valkey")
+@pytest.mark.ci_cases("valkey")
 @pytest.mark.skipif(not Path("/proc/self").exists(), reason="this system has no /proc")
 def test_a_server_left_behind_is_stopped_before_the_next_start(kind: Kind, folder: Path) -> None:
     with foreign_owner(kind.name, folder, program=kind.program) as (owner, orphan, url):
@@ -205,7 +201,7 @@ def test_a_server_left_behind_is_stopped_before_the_next_start(kind: Kind, folde
         assert kind.get(server.url) == "kept"
 
 
-@pytest.mark.quick_cases("valkey")
+@pytest.mark.quick
 def test_a_folder_that_cannot_be_made_is_named_in_the_error(kind: Kind, folder: Path) -> None:
     folder.parent.joinpath("file").write_text("in the way")
     server = kind.make(folder.parent / "file" / "below")
@@ -214,7 +210,7 @@ def test_a_folder_that_cannot_be_made_is_named_in_the_error(kind: Kind, folder: 
         server.start()
 
 
-@pytest.mark.proof
+@pytest.mark.ci_cases("valkey")
 def test_a_long_log_of_earlier_runs_moves_aside(server: EmbeddedServer, folder: Path) -> None:
     server.stop()
     server.log.write_bytes(b"x" * 6_000_000)

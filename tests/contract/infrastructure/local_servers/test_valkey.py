@@ -43,6 +43,7 @@ def test_it_is_set_up_to_keep_its_data(
         assert client.config_get(name) == {name: value}
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("files", "damage"),
     [

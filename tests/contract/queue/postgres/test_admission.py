@@ -18,6 +18,8 @@ from tests.contract.database_rig import ANNA, LEASE, MOMENT, RealRig, Rig
 from tests.support.servers.link import engine_over_link
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.proof
+
 BULK = Pool.BULK
 ANSWERED = """
 SELECT FROM pg_stat_activity
@@ -108,6 +110,7 @@ def test_a_job_that_is_put_back_waits_behind_the_others_of_its_requester(
     assert ids(database.due.admit()) == [giant]
 
 
+@pytest.mark.quick
 def test_a_job_that_is_handed_back_keeps_its_turn(database: Rig) -> None:
     database.let_in(window=2)
     first, _ = import_of(database, 3)
@@ -143,6 +146,7 @@ def test_a_retried_job_waits_for_its_turn(database: Rig) -> None:
     assert ids(database.due.admit()) != [dead]
 
 
+@pytest.mark.quick
 def test_admission_passes_over_a_job_that_another_transaction_has_locked(
     postgres: RealRig,
 ) -> None:

@@ -41,8 +41,8 @@ def blocks_read(postgres: RealRig, statement: bytes) -> int:
     return int(plan["Shared Hit Blocks"] + plan["Shared Read Blocks"])
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("requesters", [1, WAITING])
-@pytest.mark.proof
 def test_admission_reads_only_what_it_admits_however_many_wait(
     postgres: RealRig, requesters: int
 ) -> None:

@@ -3,6 +3,8 @@
 from datetime import timedelta
 from uuid import uuid4
 
+import pytest
+
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import RefusalReason
 from ppcfetch.queue.outcome import HandBack
@@ -40,6 +42,7 @@ def test_the_second_recovery_makes_a_suspect_and_a_repeated_request_is_no_second
     ]
 
 
+@pytest.mark.proof
 def test_recoveries_that_are_an_hour_apart_make_no_suspect(database):
     job = database.queued()
     crash(database, job, times=2)
@@ -48,6 +51,7 @@ def test_recoveries_that_are_an_hour_apart_make_no_suspect(database):
     assert not take(database, job).crashes_often
 
 
+@pytest.mark.proof
 def test_a_queued_suspect_is_cleared_after_ten_leases(database):
     job = database.queued()
     crash(database, job, times=2)
@@ -60,6 +64,7 @@ def test_a_queued_suspect_is_cleared_after_ten_leases(database):
     assert not take(database, job).crashes_often
 
 
+@pytest.mark.proof
 def test_a_refusal_says_which_suspect_ran_longest_ago(database):
     later, earlier = database.queued("a.example"), database.queued("b.example")
     crash(database, earlier, times=2)
@@ -68,6 +73,7 @@ def test_a_refusal_says_which_suspect_ran_longest_ago(database):
     assert take(database, earlier).leased_at < take(database, later).leased_at
 
 
+@pytest.mark.proof
 def test_a_queued_suspect_keeps_no_other_job_out_of_the_stream(database):
     database.let_in(window=1)
     job = database.queued("a.example")

@@ -17,6 +17,7 @@ def stale_and_new(database: Rig) -> tuple[Lease, Lease]:
     return stale, database.lease(job_id, BERT)
 
 
+@pytest.mark.proof
 def test_a_heartbeat_returns_the_leases_that_are_still_held(database: Rig) -> None:
     stale, new = stale_and_new(database)
     other = database.lease(database.queued("other.example"))
@@ -26,6 +27,7 @@ def test_a_heartbeat_returns_the_leases_that_are_still_held(database: Rig) -> No
     assert database.jobs.renew_leases([]) == frozenset()
 
 
+@pytest.mark.proof
 def test_running_and_beaten_within_a_lease_is_vetoed_and_nothing_else(database: Rig) -> None:
     silent = database.lease(database.queued("silent.example"))
     database.passes(LEASE)
@@ -49,6 +51,7 @@ def test_a_saved_page_counts_as_a_heartbeat(database: Rig) -> None:
     assert database.jobs.actively_held([lease.job.id]) == {lease.job.id}
 
 
+@pytest.mark.proof
 def test_a_start_is_given_back_once_even_if_the_job_is_handed_back_afterwards(
     database: Rig,
 ) -> None:
@@ -65,6 +68,7 @@ def test_a_start_is_given_back_once_even_if_the_job_is_handed_back_afterwards(
     assert (after_refund, database.row(job_id).starts) == (1, 1)
 
 
+@pytest.mark.proof
 def test_a_process_killed_after_giving_its_start_back_costs_the_job_nothing(
     database: Rig,
 ) -> None:

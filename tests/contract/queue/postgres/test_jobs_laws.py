@@ -151,6 +151,7 @@ class Story:
         return self.dice.sample(list(recent.values()), self.dice.randrange(len(recent)) + 1)
 
 
+@pytest.mark.ci_cases("2")
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_both_databases_give_the_same_replies(postgres: RealRig, seed: int) -> None:
     fake, story = FakeRig(), Story(random.Random(seed))

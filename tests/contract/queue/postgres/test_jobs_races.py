@@ -24,6 +24,7 @@ from tests.contract.database_rig import ANNA, BERT, LEASE, RealRig, an_ad
 ROUNDS = 20
 
 
+@pytest.mark.proof
 def test_of_two_concurrent_requests_for_a_lease_one_succeeds(
     postgres: RealRig, threads: ThreadPoolExecutor
 ) -> None:
@@ -89,6 +90,7 @@ def test_an_outcome_that_waited_for_a_new_lease_is_refused(
     assert postgres.row(stale.job.id).state is JobState.RUNNING
 
 
+@pytest.mark.proof
 def test_a_locked_row_does_not_delay_the_heartbeats_of_other_jobs(postgres: RealRig) -> None:
     locked = postgres.lease(postgres.queued("locked.example"))
     other = postgres.lease(postgres.queued("other.example"))
@@ -104,6 +106,7 @@ def test_a_locked_row_does_not_delay_the_heartbeats_of_other_jobs(postgres: Real
     assert afterwards == postgres.jobs.actively_held([other.job.id]) == {other.job.id}
 
 
+@pytest.mark.proof
 def test_concurrent_requests_make_one_check(postgres: RealRig, threads: ThreadPoolExecutor) -> None:
     for number in range(ROUNDS):
         domain = f"shop-{number}.example"
@@ -137,6 +140,7 @@ def test_concurrent_requests_cannot_exceed_the_limit(
     assert len(refused) == 4, answers
 
 
+@pytest.mark.proof
 def test_a_retry_that_waited_for_a_newer_check_is_refused(
     postgres: RealRig, threads: ThreadPoolExecutor
 ) -> None:

@@ -10,6 +10,8 @@ from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome, Postpone, RetryLater, Spill
 from tests.contract.database_rig import ANNA, BERT, LEASE, Rig
 
+pytestmark = pytest.mark.proof
+
 LATER = timedelta(seconds=300)
 
 QUEUED_AGAIN: list[Outcome] = [
@@ -63,6 +65,7 @@ def test_a_reported_end_gives_its_start_back_and_no_other(database: Rig, outcome
     assert (lease.job.starts, database.row(job_id).starts) == (2, 1)
 
 
+@pytest.mark.quick
 def test_a_stored_page_resets_the_attempts(database: Rig) -> None:
     job_id = database.queued()
     database.jobs.settle([(database.lease(job_id), RetryLater(LATER, "cut body"))])
@@ -111,6 +114,7 @@ def test_outcomes_that_fall_together_are_written_together(database: Rig) -> None
     assert states == [*[JobState.QUEUED] * 4, JobState.DEAD, JobState.DONE]
 
 
+@pytest.mark.quick
 def test_a_job_that_its_last_page_has_ended_can_still_be_settled_as_done(database: Rig) -> None:
     lease = database.lease(database.queued())
     database.write(lease, last=True)

@@ -39,6 +39,7 @@ def test_a_check_has_started_since_the_lease_that_stored_its_first_page(database
     assert later <= leased
 
 
+@pytest.mark.proof
 def test_one_call_answers_all_deliveries_of_a_read(database: Rig) -> None:
     held = database.queued("held.example")
     database.lease(held, BERT)
@@ -68,6 +69,7 @@ def test_two_deliveries_of_one_job_in_one_read_get_one_lease(database: Rig) -> N
     assert database.row(job_id).starts == 1
 
 
+@pytest.mark.proof
 def test_a_running_job_without_a_beat_for_a_lease_is_free(database: Rig) -> None:
     job_id = database.queued()
     database.lease(job_id)
@@ -78,6 +80,7 @@ def test_a_running_job_without_a_beat_for_a_lease_is_free(database: Rig) -> None
     assert (lease.fence, lease.job.starts, lease.holder) == (2, 2, BERT)
 
 
+@pytest.mark.proof
 def test_a_beat_keeps_the_job_for_another_lease(database: Rig) -> None:
     job_id = database.queued()
     lease = database.lease(job_id)
@@ -100,6 +103,7 @@ def test_a_later_process_of_the_name_has_no_right_to_a_job_that_is_beaten(databa
     assert answer == LeaseRefusal(job_id, RefusalReason.HELD, Pool.INTERACTIVE)
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("running", [False, True])
 def test_a_job_of_another_pool_is_refused_with_the_pool_that_it_is_in(
     database: Rig, *, running: bool
@@ -115,6 +119,7 @@ def test_a_job_of_another_pool_is_refused_with_the_pool_that_it_is_in(
     assert answer == LeaseRefusal(job_id, RefusalReason.OTHER_POOL, Pool.BULK)
 
 
+@pytest.mark.proof
 def test_a_job_waits_if_the_clock_was_set_back_before_its_due_time(database: Rig) -> None:
     """It is admitted already, so only its due time keeps it from being leased."""
     job_id = database.queued()
@@ -127,6 +132,7 @@ def test_a_job_waits_if_the_clock_was_set_back_before_its_due_time(database: Rig
     assert database.lease(job_id).fence == 1
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("end", [Done(), Dead("no use"), None])
 def test_an_ended_job_is_refused_as_settled(database: Rig, end: Done | Dead | None) -> None:
     asked = database.ask()
@@ -162,6 +168,7 @@ def abandon(database: Rig, job_id: int) -> Lease:
     return leases[-1]
 
 
+@pytest.mark.proof
 def test_a_job_that_may_have_killed_its_worker_is_leased_on_request_only(database: Rig) -> None:
     job_id = database.queued()
     database.lease(job_id)
@@ -175,6 +182,7 @@ def test_a_job_that_may_have_killed_its_worker_is_leased_on_request_only(databas
     assert database.lease(job_id, BERT).job.starts == 2
 
 
+@pytest.mark.proof
 def test_a_job_whose_starts_are_used_up_dies_in_the_taking(database: Rig) -> None:
     asked = database.ask()
     [(job_id, _)] = asked.jobs
@@ -190,6 +198,7 @@ def test_a_job_whose_starts_are_used_up_dies_in_the_taking(database: Rig) -> Non
     assert (check.state, check.error) == (CheckState.FAILED, job.error)
 
 
+@pytest.mark.proof
 def test_a_repeated_request_learns_again_that_the_job_is_dead(
     database: Rig,
 ) -> None:

@@ -80,6 +80,7 @@ def expire(rig, found):
     PostgresPresence(rig.engine, LIMITS).expire(found)
 
 
+@pytest.mark.proof
 def test_a_lease_is_absent_once_the_last_session_of_its_process_has_ended(postgres, start):
     anna, bert = start(ANNA), start(BERT)
     job, other = postgres.queued("a.example"), postgres.queued("b.example")
@@ -121,6 +122,7 @@ def test_a_process_that_never_held_a_lock_is_not_absent(postgres):
     assert absences(postgres, job) == []
 
 
+@pytest.mark.proof
 def test_a_process_behind_a_pooler_takes_no_lock_and_survives_its_restart(postgres, start):
     with daemons() as prepare:
         bouncer, url = pgbouncer(prepare, postgres.url)
@@ -143,6 +145,7 @@ def test_a_lease_of_an_earlier_release_is_not_judged_by_its_predecessor(postgres
     assert (len(before), absences(postgres, job)) == (1, [])
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("had_progress", [False, True])
 def test_a_second_crash_is_evidence_only_after_progress_and_an_hour(postgres, start, had_progress):
     anna, bert, job = start(ANNA), start(BERT), postgres.queued()
@@ -174,6 +177,7 @@ def test_the_lease_of_a_job_that_sends_something_never_ends_early(postgres, star
     assert (presence.sessionless_leases([job]), postgres.jobs.actively_held([job])) == ([], {job})
 
 
+@pytest.mark.proof
 def test_a_process_ends_only_the_leases_that_it_took_and_does_not_hold(postgres, start):
     anna, namesake = start(ANNA), start(LeaseHolder(ANNA.consumer, "namesake"))
     jobs = kept, dropped, superseded, others = [postgres.queued(f"{n}.example") for n in "abcd"]
@@ -186,6 +190,7 @@ def test_a_process_ends_only_the_leases_that_it_took_and_does_not_hold(postgres,
     assert postgres.jobs.actively_held(jobs) == {kept, others}
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(("limit", "in_force"), [("0", "0"), ("2s", "lease"), ("1h", "1h")])
 def test_the_server_ends_no_idle_session_within_a_lease(postgres, start, limit, in_force):
     worker = start(url=f"{postgres.url}&options=-cidle_session_timeout%3D{limit}")

@@ -41,6 +41,7 @@ def test_a_sweeper_that_sleeps_loses_the_turn_by_the_database_clock(database: Ri
     assert not database.due.acquire_lock(ANNA, TURN)
 
 
+@pytest.mark.proof
 def test_due_jobs_come_in_batches_interactive_and_oldest_first(database: Rig) -> None:
     bulk = ask_many(database, 3, CheckReason.IMPORT)
     interactive = ask_many(database, 4, CheckReason.PERSON)
@@ -68,6 +69,7 @@ def test_a_job_needs_no_message_before_it_is_due(database: Rig) -> None:
     assert database.due.list_due_jobs(None, 10) == [(job_id, Pool.INTERACTIVE)]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("reason", "pool"),
     [(CheckReason.PERSON, Pool.INTERACTIVE), (CheckReason.IMPORT, Pool.BULK)],

@@ -11,6 +11,8 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery, PendingDelivery
 from tests.contract.queue.redis.stream_rig import BULK, INTERACTIVE, NOW, FakeRig, RealRig, Rig
 
+pytestmark = pytest.mark.proof
+
 CONSUMERS = ("a", "b", "interactive.1")
 POOLS = (INTERACTIVE, BULK)
 
@@ -122,7 +124,6 @@ STEPS_WITH_ORPHAN = [
 ]
 
 
-@pytest.mark.proof
 @settings(
     max_examples=settings().max_examples // 4,
     phases=[Phase.explicit, Phase.generate],

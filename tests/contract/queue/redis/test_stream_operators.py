@@ -55,6 +55,7 @@ def test_a_dead_letter_has_its_job_the_reason_and_the_time(real: RealRig) -> Non
     assert abs(datetime.now(UTC) - letter.at) < timedelta(minutes=1)
 
 
+@pytest.mark.proof
 def test_all_dead_letters_of_a_job_are_found(real: RealRig) -> None:
     pipeline = real.client.pipeline(transaction=False)
     bury(real, 7, reason="first")
@@ -88,7 +89,7 @@ def test_long_reasons_and_payloads_are_shortened(real: RealRig) -> None:
     assert len(letter.reason) == MAX_REASON_LENGTH
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_the_number_of_dead_letters_is_limited(real: RealRig) -> None:
     pipeline = real.client.pipeline(transaction=False)
     for _ in range(10_300):

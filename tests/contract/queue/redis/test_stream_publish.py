@@ -13,6 +13,7 @@ def test_a_job_has_one_message_however_often_it_is_published(rig: Rig) -> None:
     assert len(rig.messages()) == 1
 
 
+@pytest.mark.proof
 def test_a_job_whose_message_somebody_holds_gets_no_other(rig: Rig) -> None:
     rig.received(7)
 
@@ -47,6 +48,7 @@ def test_a_message_that_waits_in_the_other_pool_moves_to_the_right_one(rig: Rig)
     assert [one.job_id for one in in_bulk] == [8]
 
 
+@pytest.mark.proof
 def test_a_batch_larger_than_one_step_is_published_whole(rig: Rig) -> None:
     jobs = [(job, BULK) for job in range(1, 1201)]
 

@@ -115,6 +115,7 @@ def test_scripts_that_the_server_has_forgotten_are_loaded_again(real: RealRig) -
     assert real.publisher.publish([(2, INTERACTIVE)]) == 1
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("serves_stale", ["yes", "no"], ids=["READONLY", "MASTERDOWN"])
 def test_connections_follow_an_address_whose_server_became_a_replica(
     emptied_redis, real: RealRig, serves_stale: str

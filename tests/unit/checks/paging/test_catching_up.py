@@ -40,7 +40,7 @@ def check(stage):
     return stage.database.get(check.id)
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_hopeless_check_ends_early_and_the_next_check_finds_what_it_missed():
     stage = Stage()
     stage.walked = BusyArchive(2_600, running=2_500, moved=2_400)
@@ -57,7 +57,7 @@ def test_a_hopeless_check_ends_early_and_the_next_check_finds_what_it_missed():
     assert len(stage.stored()) == 2_600
 
 
-@pytest.mark.proof
+@pytest.mark.soak
 def test_a_hopeless_short_check_is_measured_by_the_running_ads():
     stage = Stage()
     stage.walked = BusyArchive(3_000, running=1_500, moved=1_300)
@@ -69,6 +69,7 @@ def test_a_hopeless_short_check_is_measured_by_the_running_ads():
     assert refresh.pages < 5 * 16
 
 
+@pytest.mark.proof
 def test_a_check_that_catches_up_finds_every_ad():
     stage = Stage()
     stage.walked = BusyArchive(5_000, running=5_000, moved=800)

@@ -47,6 +47,7 @@ def test_the_log_of_a_program_that_never_ends_stays_bounded(tmp_path: Path) -> N
     assert program.log.with_suffix(".log.1").stat().st_size == MAX_LOG_BYTES + 1
 
 
+@pytest.mark.proof
 def test_a_program_that_cannot_be_started_again_is_tried_later(tmp_path: Path) -> None:
     """A full disk must not stop all other programs."""
     program = a_program(tmp_path, "raise SystemExit(3)")
