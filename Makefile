@@ -35,7 +35,7 @@ SERVERS := $(if $(MICROMAMBA),$(CONDA_FORGE:%=.venv/conda/%.stamp))
 NEWEST_PYTHON := $(if $(MICROMAMBA),.venv/conda/python-3.15.stamp)
 PROOF_NEEDS := test-needs .venv/ocr/installed.lock .venv/fuzz.stamp
 # The two parts of `make soak-tests`. Each must end within 45 minutes on two cores.
-SOAK_PART_1 := tests/contract/over_time
+SOAK_PART_1 := tests/contract
 SOAK_PART_2 := --ignore $(SOAK_PART_1)
 SOAK_PART = $(if $(PART),$(or $(SOAK_PART_$(PART)),$(error PART must be 1 or 2)))
 PACKAGE_TESTS := tests/e2e/installed_package.py tests/e2e/fresh_clone.py

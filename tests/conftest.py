@@ -5,10 +5,10 @@ A test may kill, suspend, stop and start it again: address and data stay, and th
 that asks for a database or a Redis gets a running server. `tests.support.servers.chosen` says
 which builds are used.
 
-`make test`, `make proof` and `make suite` take these variables:
+`make test`, `make proof`, `make soak-tests` and `make suite` take these variables:
 
-- `JOBS=2` sets the number of test processes. The default is one more than the cores (two for
-  `make proof` and `make suite`), at most 8.
+- `JOBS=2` sets the number of test processes. The default is one more than the cores for
+  `make test` and two more for the others, at most 8.
 - `TMPDIR=/tmp` keeps temporary files on disk. The default is /dev/shm if that has 8 GiB of room.
 - `SOAK=1` runs the larger samples of `make soak`.
 - `BARE=1` runs as if no optional program were installed, and so on the wheels' servers.
