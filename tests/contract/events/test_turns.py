@@ -10,11 +10,17 @@ from ppcfetch.ad_copy.postgres.detection import write_copy_changes
 from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.ad_copy.postgres.wording_queue import BATCH, process_wording_queue
 from ppcfetch.events.day_queue import process_day_queue
-from tests.contract.events.events_rig import SHOES
+from tests.contract.events.events_rig import SHOES, Shop
 from tests.contract.pages_rig import fetched, rows
 
 OTHER, ONE_STEP, ENOUGH = "tents.example", timedelta(), timedelta(days=1)
 _REFUSE = "ALTER TABLE {} ADD CONSTRAINT refused CHECK (domain <> 'shoes.example') NOT VALID"
+
+
+@pytest.fixture
+def shop(engine):
+    """Give each test a database of its own, because these tests add constraints to it."""
+    return Shop(engine)
 
 
 def queue_both(shop, count=1):
