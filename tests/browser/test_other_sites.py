@@ -41,7 +41,6 @@ def other_site():
     server.server_close()
 
 
-@pytest.mark.quick
 def test_a_cookie_does_not_open_the_mcp_server_to_another_site(window, site, address, other_site):
     page = window(ignore_https_errors=True)
     token = site.signed_in().get_cookie("session").value

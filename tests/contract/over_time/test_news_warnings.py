@@ -59,7 +59,6 @@ def places(readers, *, is_checked_again=False):
     return {place: plain(text) for place, text in texts.items()}
 
 
-@pytest.mark.quick_cases("among running ads")
 @pytest.mark.ci_cases("among running ads")
 @pytest.mark.parametrize(
     ("produce", "shop", "sentence"),

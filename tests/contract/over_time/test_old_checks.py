@@ -114,7 +114,6 @@ def interrupted(start):
     return site
 
 
-@pytest.mark.quick
 def test_an_old_first_check_continues_when_its_watcher_agrees(interrupted):
     site = interrupted
 

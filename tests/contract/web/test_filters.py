@@ -96,7 +96,7 @@ def listed(browser, query):
 
 @pytest.mark.quick_cases(
     "large-{'platform': 'search', 'shown': 'all'}-{1, 2, 6, 7}",
-    "small-{'from': datetime.date(2026, 11, 30), 'shown': 'earlier'}-{11, 12, 7}",
+    "small-{'from': '0001-01-01', 'to': '9999-12-31'}-{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}",
 )
 @pytest.mark.parametrize(("arguments", "expected"), CASES, ids=str)
 def test_every_way_out_gives_the_same_ads(site, arguments, expected):
