@@ -12,6 +12,8 @@ Two more marks divide the cases of one parametrised test. They name cases by pyt
     @pytest.mark.ci_cases("0", "3")  # CI runs seeds 0 and 3, and `make soak-tests` the others
     @pytest.mark.parametrize("seed", range(10))
 
+Collection fails if a named case is missing, so name no case whose ID contains today's date.
+
 conftest.py calls this module while pytest collects, and the Makefile then chooses tests with `-m`.
 """
 
@@ -35,7 +37,7 @@ def sample(usual, *, soak):
 def first_only(values: Iterable[object], count: int = 1) -> list[object]:
     """Return parameters of which `make test` runs the first few, and `make proof` the others.
 
-    Unlike the marks, this also works for the parameters of a fixture.
+    On the parameters of a fixture, this divides every test that uses the fixture.
     """
     return [
         pytest.param(value, marks=pytest.mark.proof if place >= count else ())
