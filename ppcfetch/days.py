@@ -1,11 +1,16 @@
 """Date helpers for Google's ad archive, which counts days in Pacific time. Instants stay in UTC.
 
 Use them for every day on which an ad was shown, and for every day that is compared with such a day.
+A reader's calendar is another matter: which days "last week" has follows the reader's time zone.
+On Monday morning in Sydney, last week ended yesterday, although it is still Sunday in the archive.
 """
 
+from collections.abc import Sequence
 from datetime import UTC, date, datetime, time, timedelta
+from enum import StrEnum
+from functools import cache
 from string.templatelib import Template
-from zoneinfo import ZoneInfo
+from zoneinfo import ZoneInfo, available_timezones
 
 ACTIVE_PERIOD = timedelta(days=30)
 """An ad is active if it was shown within this many days."""
@@ -18,6 +23,22 @@ MAX_LISTING_DELAY = timedelta(days=30)
 PACIFIC = ZoneInfo("America/Los_Angeles")
 RECORDS_BEGIN = datetime(2021, 10, 25, 7, tzinfo=UTC)
 """The archive gives exactly this as the first showing of ads that are older than its records."""
+
+
+class RollingPeriod(StrEnum):
+    """A period that moves with the calendar, so that a script or a sheet can keep one URL."""
+
+    LAST_WEEK = "last-week"
+    """From Monday to Sunday."""
+    LAST_MONTH = "last-month"
+
+    def days_on(self, today: date) -> tuple[date, date]:
+        """Return the period's first and last day, for a reader whose local date is `today`."""
+        if self is RollingPeriod.LAST_WEEK:
+            sunday = today - timedelta(days=today.isoweekday())
+            return sunday - timedelta(days=6), sunday
+        last_day = today - timedelta(days=today.day)
+        return last_day.replace(day=1), last_day
 
 
 def archive_day(instant: datetime) -> date:
@@ -38,6 +59,17 @@ def archive_today() -> date:
 def today_in(zone: ZoneInfo) -> date:
     """Return a user's local date, which may be a day before or after the archive's."""
     return datetime.now(UTC).astimezone(zone).date()
+
+
+@cache
+def time_zones() -> Sequence[str]:
+    """Return the names of all time zones that this system knows."""
+    return sorted(available_timezones())
+
+
+def zone_named(name: str) -> ZoneInfo:
+    """Return the time zone that a user has chosen, or UTC if this system does not know it."""
+    return ZoneInfo(name if name in time_zones() else "UTC")
 
 
 def first_new_day(found_on: date, compared_on: date, *, after_gap: bool = False) -> date:

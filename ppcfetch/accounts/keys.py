@@ -89,7 +89,7 @@ class ApiKeys:
         """Authenticate a key and record its use. Return None if the key is not valid."""
         query = t"""
             SELECT api_keys.id, api_keys.may_request,
-                users.id AS user_id, users.email, users.operator, users.colleague,
+                users.id AS user_id, users.email, users.operator, users.colleague, users.time_zone,
                 -- The time of use is updated at most once a minute.
                 used_at IS NULL OR used_at < clock_timestamp() - interval '1 minute' AS is_outdated
             FROM api_keys JOIN users ON users.id = api_keys.user_id
@@ -101,7 +101,7 @@ class ApiKeys:
             return None
         if row.is_outdated:
             self._record_use(row.id)
-        user = User(row.user_id, row.email, row.operator, row.colleague)
+        user = User(row.user_id, row.email, row.operator, row.colleague, row.time_zone)
         return KeyOwner(row.id, user, row.may_request)
 
     def remove(self, key_id: int, user_id: int) -> None:

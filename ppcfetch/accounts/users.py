@@ -4,12 +4,14 @@ import re
 import unicodedata
 from contextlib import suppress
 from dataclasses import dataclass, field
+from zoneinfo import ZoneInfo
 
 import idna
 from sqlalchemy import Connection, Engine
 
 from ppcfetch.accounts.passwords import INVITED, NO_PASSWORD, Passwords
 from ppcfetch.accounts.revocation import RevokedSecrets, revoke_secrets
+from ppcfetch.days import zone_named
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
@@ -66,7 +68,7 @@ class User:
     colleague: bool = False
     """Whether the user may edit the team's shared domain lists, as operators can."""
     time_zone: str = field(default="UTC", compare=False)
-    """An IANA name. It is loaded only for a session's user; elsewhere it is the default."""
+    """An IANA name. It is loaded only for the user of a session or of an API key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +86,12 @@ class UserAccount:
     def is_unused(self) -> bool:
         """Whether the account has never had a password."""
         return self.password_hash in NO_PASSWORD
+
+
+def read_time_zone(connection: Connection, user_id: int) -> ZoneInfo:
+    """Return a user's time zone, which is UTC unless the user has chosen another."""
+    name = run_sql(connection, t"SELECT time_zone FROM users WHERE id = {user_id}").scalar()
+    return zone_named(name or "UTC")
 
 
 class Users:

@@ -15,15 +15,14 @@ Each domain belongs to the first of these categories that applies:
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime, tzinfo
-from zoneinfo import ZoneInfo
 
 from ppcfetch.catalogue.titles import read_titles
-from ppcfetch.days import archive_day
+from ppcfetch.days import archive_day, zone_named
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, day_in_words, isolate_bidi, number, plural, with_one_full_stop
 from ppcfetch.news.sentences.descriptions import name_day
 from ppcfetch.notifications.draft import Draft
-from ppcfetch.notifications.frequency import Frequency, is_time_zone
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.notice import MAX_NAMES, Notice
 from ppcfetch.watches.known_days import NewsLimits, read_news_limits
 
@@ -187,9 +186,7 @@ def read_coverage(draft: Draft) -> SubscriptionCoverage:
     unread = set(followed.with_unread_text) - mentioned
 
     titles = read_titles(draft.connection, failing | unchecked | unread)
-    zone = ZoneInfo("UTC")
-    if is_time_zone(subscription.time_zone):
-        zone = ZoneInfo(subscription.time_zone)
+    zone = zone_named(subscription.time_zone)
     coverage = SubscriptionCoverage(
         since=period.since,
         now=period.now,

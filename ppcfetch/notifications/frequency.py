@@ -1,10 +1,9 @@
 """Compute when a subscription's next notification is due, in the subscriber's time zone."""
 
-from collections.abc import Sequence
 from datetime import UTC, datetime, time, timedelta
 from enum import StrEnum
-from functools import cache
-from zoneinfo import ZoneInfo, available_timezones
+
+from ppcfetch.days import zone_named
 
 BATCHING_DELAY = timedelta(minutes=10)
 """The minimum gap between "at once" notifications, as many domains are often checked together."""
@@ -34,7 +33,7 @@ def next_time(
     """
     if frequency is Frequency.AT_ONCE:
         return after + BATCHING_DELAY
-    zone = ZoneInfo(time_zone if is_time_zone(time_zone) else "UTC")
+    zone = zone_named(time_zone)
     today = after.astimezone(zone).date()
     for days in range(DAYS_PER_WEEK + 1):
         day = today + timedelta(days=days)
@@ -42,14 +41,3 @@ def next_time(
         if due > after and (frequency is Frequency.DAILY or day.isoweekday() == weekday):
             return due
     raise AssertionError(f"no day of the week is {weekday}")
-
-
-@cache
-def time_zones() -> Sequence[str]:
-    """Return the names of all time zones that this system knows."""
-    return sorted(available_timezones())
-
-
-def is_time_zone(name: str) -> bool:
-    """Return whether this system knows a time zone."""
-    return name in time_zones()

@@ -23,6 +23,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row
 
+from ppcfetch.days import time_zones
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.followed import WANTED_DOMAINS_SQL, visible_lists_sql
@@ -33,7 +34,7 @@ from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.notifications.chat import Service, service_of
 from ppcfetch.notifications.due import MESSAGE, queue_notification
 from ppcfetch.notifications.due_facts import read_due_facts
-from ppcfetch.notifications.frequency import Frequency, is_time_zone, next_time
+from ppcfetch.notifications.frequency import Frequency, next_time
 from ppcfetch.notifications.scope import COVERED_DOMAINS, is_in_scope_sql
 from ppcfetch.notifications.webhook import Network, Webhook, is_webhook, needs_secret, new_secret
 from ppcfetch.queue.after_commit import publish_committed
@@ -326,7 +327,7 @@ class Subscriptions:
 
     def set_time_zone(self, user: int, zone: str) -> None:
         """Set the user's time zone and reschedule their notifications. Raises: NotAllowedNow."""
-        if not is_time_zone(zone):
+        if zone not in time_zones():
             raise NotAllowedNow(_("That is not a time zone such as Europe/Berlin."))
         with translate_db_errors(), self._engine.begin() as connection:
             run_sql(connection, t"UPDATE users SET time_zone = {zone} WHERE id = {user}")

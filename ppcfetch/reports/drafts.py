@@ -65,7 +65,7 @@ class ReportDraft:
 
 @dataclass(frozen=True, slots=True)
 class SavedDraft:
-    """A draft, and the date of its last edit in the ad archive's time zone."""
+    """A draft, and the date of its last edit in its author's time zone."""
 
     draft: ReportDraft
     edited_on: date

@@ -1,11 +1,16 @@
-"""The date range of a report or list overview, in the ad archive's time zone (Pacific time)."""
+"""The date range of a report or list overview.
+
+The reader's own date decides which days "last week" or "the last 30 days" are. The ads of those
+days are then counted by the archive's days, in Pacific time. So east of the archive, a period that
+ends today may end on a day that the archive has not begun.
+"""
 
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from string.templatelib import Template
 
 from ppcfetch.catalogue.figures import Cutoffs, recent_counts_sql
-from ppcfetch.days import ACTIVE_PERIOD, RECORDS_BEGIN, archive_day, start_of
+from ppcfetch.days import ACTIVE_PERIOD, RECORDS_BEGIN, RollingPeriod, archive_day, start_of
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, day
 
@@ -34,13 +39,12 @@ class ReportPeriod:
     @classmethod
     def month_before(cls, today: date) -> ReportPeriod:
         """Return the last whole month before a day."""
-        return cls.month_until(today.replace(day=1) - DAY)
+        return cls(*RollingPeriod.LAST_MONTH.days_on(today))
 
     @classmethod
     def week_before(cls, today: date) -> ReportPeriod:
         """Return the last whole week before a day, from Monday to Sunday."""
-        sunday = today - today.isoweekday() * DAY
-        return cls(sunday - 6 * DAY, sunday)
+        return cls(*RollingPeriod.LAST_WEEK.days_on(today))
 
     @classmethod
     def parse_end(cls, last: str, today: date) -> ReportPeriod:
@@ -54,33 +58,22 @@ class ReportPeriod:
         """Return the period between two ISO dates. Raises: NotAllowedNow, which says why not.
 
         A period that ends in the future is cut at `today`. It may begin on the day after `today`,
-        which is already today for readers further east.
+        which is already today for a program that runs east of its user's time zone.
         """
         period = cls(_parse_date(first, today), _parse_date(last, today))
         if period.first > period.last:
             raise NotAllowedNow(_("The period ends before it begins."))
         if period.first > today + DAY:
-            sentence = _("The period must begin by {}, which is today in Pacific time.")
-            raise NotAllowedNow(sentence.format(day(today)))
+            raise NotAllowedNow(_("The period must begin by {}.").format(day(today)))
         period = cls(min(period.first, today), min(period.last, today))
         _require_exact_dates(period.first)
         if period.days > MAX_DAYS:
             raise NotAllowedNow(_("A period can have at most {} days.").format(MAX_DAYS))
         return period
 
-    def is_over(self, reader_today: date, archive_today: date) -> bool:
-        """Return whether the period is in the past for a reader, whose date may be a day ahead.
-
-        On the morning of 10 March in Berlin, it is still 9 March in the archive. "The last 30 days"
-        and "this month" then end on the 9th, but the reader means them to be about today.
-        """
-        if self.last >= reader_today:
-            return False
-        is_whole_month = self == self.month_before(self.after)
-        if is_whole_month:
-            return True
-        current_periods = {self.until(archive_today), self.month_until(archive_today)}
-        return self not in current_periods
+    def is_over(self, today: date) -> bool:
+        """Return whether the period is in the past, for a reader whose local date is `today`."""
+        return self.last < today
 
     @property
     def days(self) -> int:

@@ -16,13 +16,15 @@ and `named_rivals` shares the ticked rivals among editors.
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import date
 from hashlib import sha256
 from string.templatelib import Template
 
 import msgspec
 from sqlalchemy import Connection
 
-from ppcfetch.days import archive_day, archive_today
+from ppcfetch.accounts.users import read_time_zone
+from ppcfetch.days import today_in
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import editable_lists_sql, visible_list_entries_sql
@@ -119,7 +121,7 @@ def read_form(connection: Connection, key: FormKey) -> SavedForm:
     drafts = _read_drafts(connection, key)
     fields = edit_fields(read_presets(connection, key.list_id, key.user_id))
 
-    draft = draft_for(key.period, drafts, archive_today()) or key.draft_of_link
+    draft = draft_for(key.period, drafts, _read_today(connection, key)) or key.draft_of_link
     if draft:
         fields |= _draft_fields(draft, can_edit=_can_edit(connection, key))
 
@@ -216,7 +218,7 @@ def _write_presets_and_draft(
     new_fields = _draft_fields(new_draft, can_edit=can_edit)
     has_changed = new_fields != _draft_fields(old_draft, can_edit=can_edit)
     # Any edit renews the draft of a rolling period ("last 30 days") for four more days.
-    if has_changed or (new_fields and is_rolling(key.period, archive_today())):
+    if has_changed or (new_fields and is_rolling(key.period, _read_today(connection, key))):
         _write_draft(connection, key, ReportDraft.of_fields(key.period, new_fields))
 
 
@@ -352,13 +354,19 @@ def _write_presets(connection: Connection, key: FormKey, old: Edits, new: Edits)
         run_sql(connection, upsert_preset)
 
 
+def _read_today(connection: Connection, key: FormKey) -> date:
+    """Return the author's local date, on which the rolling periods end."""
+    return today_in(read_time_zone(connection, key.user_id))
+
+
 def _read_drafts(connection: Connection, key: FormKey) -> Sequence[SavedDraft]:
+    zone = read_time_zone(connection, key.user_id)
     query = t"""
         SELECT draft, edited_at FROM report_drafts WHERE {_match_form_sql(key)}
         ORDER BY edited_at DESC
     """
     return [
-        SavedDraft(msgspec.convert(row.draft, ReportDraft), archive_day(row.edited_at))
+        SavedDraft(msgspec.convert(row.draft, ReportDraft), row.edited_at.astimezone(zone).date())
         for row in run_sql(connection, query)
     ]
 

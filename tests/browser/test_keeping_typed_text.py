@@ -1,11 +1,11 @@
 """Nothing that an author types into a report's form is lost in silence."""
 
+from datetime import UTC, datetime
 from random import Random
 
 import pytest
 from playwright.sync_api import expect
 
-from ppcfetch.days import archive_today
 from ppcfetch.reports.period import DAY, ReportPeriod
 from tests.browser.accessibility import violations
 from tests.browser.test_site_in_a_browser import sign_in
@@ -144,7 +144,7 @@ class Author:
         return "/".join(self.page.locator(one).input_value() for one in ("#from", "#to"))
 
     def _press_other_period(self):
-        is_recent = self._period().endswith(str(archive_today()))
+        is_recent = self._period().endswith(str(datetime.now(UTC).date()))
         name = "Last month" if is_recent else "Last 30 days"
         self.page.get_by_role("button", name=name).click()
         expect(self.page.get_by_role("button", name=name)).to_have_attribute("aria-current", "true")
@@ -228,7 +228,7 @@ def test_typing_during_an_update_replaces_another_tabs_text_in_the_open(open_for
 
 
 def test_typed_dates_show_their_draft_and_outlast_a_reload(open_form, site):
-    page, recent = open_form(), ReportPeriod.until(archive_today())
+    page, recent = open_form(), ReportPeriod.until(datetime.now(UTC).date())
     comment(page).fill("Recent")
     page.get_by_label("From", exact=True).fill(str(recent.last - 6 * DAY))
     expect(comment(page)).to_have_value("")

@@ -24,7 +24,7 @@ from web.http.problems import InvalidApiRequest, WrongValue
 from web.http.requests import user_actions
 from web.http.visitor import require_user, require_write_key, services
 from web.inbox.selection import parse_whole_number
-from web.lists.periods import parse_list_period
+from web.lists.periods import parse_list_period, user_local_date
 
 _ENCODER = msgspec.json.Encoder(decimal_format="number")
 
@@ -101,7 +101,9 @@ def get_list(list_id: str, params: RowPeriod) -> ListRows:
     """
     period = None
     if params.first_day or params.last_day or params.period:
-        period = parse_list_period(params.first_day, params.last_day, params.period)
+        period = parse_list_period(
+            params.first_day, params.last_day, params.period, today=user_local_date()
+        )
     return read_list_with_rows(parse_list_id(list_id), period=period)
 
 

@@ -16,7 +16,7 @@ from web.api.following import parse_list_id
 from web.api.questions import ListPeriod
 from web.http.visitor import require_user, services
 from web.lists.offers import describe_left_out, offer_export_rows
-from web.lists.periods import parse_list_period
+from web.lists.periods import parse_list_period, user_local_date
 
 
 class OfferPeriod(ListPeriod):
@@ -80,7 +80,9 @@ class Offers(Answer):
 def list_offers(list_id: str, params: OfferPeriod) -> Offers:
     """Return the offers that the domains of a list ran in a period."""
     user = require_user()
-    period = parse_list_period(params.first_day, params.last_day, params.period)
+    period = parse_list_period(
+        params.first_day, params.last_day, params.period, today=user_local_date()
+    )
     domain_list = services().lists.get(parse_list_id(list_id), user.id)
     offers = services().catalogue.read(read_list_offers, domain_list.id, period, user.id)
     return Offers(

@@ -9,8 +9,8 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import parse_day
 from ppcfetch.catalogue.views import AdSort
+from ppcfetch.days import RollingPeriod
 from web.domain_page.selection import MAX_ID_LENGTH
-from web.lists.periods import RollingPeriod
 
 MAX_LOOK_UP_DOMAINS = 1_000
 MAX_ADS_PER_RESPONSE = 100
@@ -84,11 +84,14 @@ class ListPeriod(Question):
         default=None, alias="from", description="a Pacific day; by default 29 days before `to`"
     )
     last_day: Day = Field(
-        default=None, alias="to", description="a Pacific day; by default, and at the latest, today"
+        default=None,
+        alias="to",
+        description="a Pacific day; by default, and at the latest, the key owner's today",
     )
     period: RollingPeriod | None = Field(
         default=None,
-        description="instead of `from` and `to`: `last-week` (Monday to Sunday) or `last-month`",
+        description="instead of `from` and `to`: `last-week` (Monday to Sunday) or `last-month`,"
+        " by the time zone of the key's owner",
     )
 
 

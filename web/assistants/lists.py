@@ -29,7 +29,7 @@ from web.assistants.sentences import (
     read_news_causes,
 )
 from web.http.visitor import require_user, services
-from web.lists.periods import RollingPeriod, is_over, parse_list_period
+from web.lists.periods import is_over, parse_list_period, user_local_date
 
 _MAX_NAMED_CLIENTS = 10
 _MAX_CHANGES = 5
@@ -134,9 +134,12 @@ def get_list(arguments: ListChoice) -> Answer:
 
 
 def _choose_period(arguments: ListChoice) -> ReportPeriod:
+    today = user_local_date()
     if arguments.first_day or arguments.last_day or arguments.period:
-        return parse_list_period(arguments.first_day, arguments.last_day, arguments.period)
-    return parse_list_period(None, None, RollingPeriod.LAST_WEEK)
+        return parse_list_period(
+            arguments.first_day, arguments.last_day, arguments.period, today=today
+        )
+    return ReportPeriod.week_before(today)
 
 
 def _describe_row(

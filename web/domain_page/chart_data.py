@@ -6,7 +6,7 @@ from flask import Response, request
 
 from ppcfetch.ad_volume.store import read_activity
 from ppcfetch.catalogue.export import format_cell
-from ppcfetch.days import archive_day
+from ppcfetch.days import archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from web.domain_page.views import blueprint
@@ -35,7 +35,8 @@ def read_chart_days(target: DomainName, first: object, last: object) -> Sequence
     Without `first`, the period is the chart's year, which ends on `last` or else with the last
     counted check. Raises: InvalidFilter, NotFound.
     """
-    period, catalogue = parse_list_period(first, last), services().catalogue
+    period = parse_list_period(first, last, today=archive_today())  # A chart has only ads' days.
+    catalogue = services().catalogue
     state = catalogue.state(target)
     if not state.is_looked_up:
         raise NotFound(f"nobody has looked up {target} yet")

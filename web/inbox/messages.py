@@ -8,17 +8,17 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 from http import HTTPStatus
-from zoneinfo import ZoneInfo
 
 from babel.dates import format_datetime
 from flask import Blueprint, make_response, redirect, render_template, request, url_for
 from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.words import public_error
+from ppcfetch.days import time_zones, zone_named
 from ppcfetch.errors import UNEXPECTED, NotAllowedNow
 from ppcfetch.formatting import LOCALE, _
 from ppcfetch.notifications.chat import Service, service_of
-from ppcfetch.notifications.frequency import Frequency, is_time_zone, time_zones
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import (
     WEEKDAY_NAMES,
     Subscription,
@@ -230,8 +230,7 @@ def _zone_choices(current: str) -> Sequence[str]:
 
 
 def _format_local_time(moment: datetime, zone: str) -> str:
-    tzinfo = ZoneInfo(zone if is_time_zone(zone) else "UTC")
-    return format_datetime(moment, "EEE d MMM, HH:mm", tzinfo=tzinfo, locale=LOCALE)
+    return format_datetime(moment, "EEE d MMM, HH:mm", tzinfo=zone_named(zone), locale=LOCALE)
 
 
 def _redirect_with_flash(confirmation: str) -> Response:

@@ -14,7 +14,7 @@ from ppcfetch.reports.list_records import RECORD_COLUMNS, read_list_records
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import require_user, services
 from web.lists import blueprint
-from web.lists.periods import is_over, parse_period_in_url
+from web.lists.periods import parse_period_in_url, read_local_date
 from web.lists.table import parse_row_choice
 
 _SEPARATORS = {"countries": " ", "unreviewed_advertisers": "; ", "unreviewed_ids": "; "}
@@ -32,9 +32,10 @@ def download(list_id: int, file_format: str) -> Response:
 def domains_file(list_id: int, user_id: int, name: str, file_format: FileFormat) -> Response:
     """Return the file of the rows that the URL selects, for a user who may see the list."""
     choice = parse_row_choice(list_id, request.args)
-    period = parse_period_in_url()
+    today = read_local_date(user_id)
+    period = parse_period_in_url(today)
     read = services().catalogue.read
-    rows = read(read_list_records, choice, user_id, period, is_over=is_over(period))
+    rows = read(read_list_records, choice, user_id, period, is_over=period.is_over(today))
     records = (_flatten(record) for _row, record in rows)
     if file_format == FileFormat.CSV:
         return csv_file(RECORD_COLUMNS, map(_format_csv_row, records), name)

@@ -19,7 +19,7 @@ from ppcfetch.reports.period import ReportPeriod
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.download import csv_file
-from web.lists.periods import parse_period_in_url
+from web.lists.periods import parse_period_in_url, read_local_date
 
 _COLUMNS = (
     "domain",
@@ -145,7 +145,7 @@ def describe_left_out(listed: ListOffers, *, may_name: bool = True) -> str:
 
 def offers_file(list_id: int, user_id: int, name: str, *, may_name: bool = True) -> Response:
     """Return the file of a list's offers in the URL's period, for a user who may see the list."""
-    period = parse_period_in_url()
+    period = parse_period_in_url(read_local_date(user_id))
     offers = services().catalogue.read(read_list_offers, list_id, period, user_id)
     warning = describe_left_out(offers, may_name=may_name) or None
     records = [{**row, "warning": warning} for row in offer_export_rows(offers, period)]

@@ -15,7 +15,7 @@ from flask import request, url_for
 
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.wordings import diff_words
-from ppcfetch.days import archive_today
+from ppcfetch.days import archive_today, zone_named
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.formatting import LOCALE, _, with_one_full_stop
@@ -34,7 +34,6 @@ from web.lists.periods import (
     describe_early_end,
     is_over,
     named_periods,
-    parse_list_period,
     parse_period_in_url,
     user_local_date,
 )
@@ -59,12 +58,13 @@ def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Ma
     An invalid period in the URL falls back to the default period, with an error message.
     """
     list_id, user = domain_list.id, require_user()
+    today = user_local_date()
     period_problem = None
     early_end = ""
     try:
-        period = parse_period_in_url()
+        period = parse_period_in_url(today)
     except InvalidFilter as error:
-        period = parse_list_period(None, None)
+        period = ReportPeriod.until(today)
         period_problem = str(error)
     if not period_problem:
         early_end = describe_early_end(request.args.get("to"), period)
@@ -87,7 +87,8 @@ def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Ma
         "charted_name": name_period(period.charted),
         "period_problem": period_problem,
         "early_end": early_end,
-        "periods": named_periods(user_local_date()),
+        "periods": named_periods(today),
+        "time_zone": zone_named(user.time_zone).key,
         "period_url": partial(_period_url, list_id),
         # The offers.
         "offers": _group_by_state(list_offers.offers),

@@ -10,7 +10,7 @@ from collections.abc import Collection, Sequence
 from flask import g
 from werkzeug.datastructures import MultiDict
 
-from ppcfetch.days import archive_today
+from ppcfetch.days import RollingPeriod
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.entries import describe_doubt, split_entries
 from ppcfetch.errors import InvalidDomain
@@ -28,6 +28,7 @@ from ppcfetch.reports.report import (
     parse_title,
 )
 from web.http.visitor import require_user, services
+from web.lists.periods import parse_report_period, user_local_date
 from web.reports.edit_fields import edits_in, presets_in
 
 
@@ -40,7 +41,8 @@ def prefill_form(
     A posted form gets no default texts or rivals, since its author may have removed them.
     """
     user = require_user()
-    default_period = ReportPeriod.until(archive_today())
+    today = user_local_date()
+    default_period = ReportPeriod.until(today)
     earlier_choices = _earlier_choices(list_id)
     clients = roles.clients or roles.rivals
     client = sent.get("client", _default_client(clients, earlier_choices)).strip().lower()
@@ -65,7 +67,10 @@ def prefill_form(
     for name, values in sent.lists():
         form.setlist(name, values)
     form["client"] = client
-    if "period" in sent:  # A period's button sends both days, as in `2026-05-01/2026-05-31`.
+    if sent.get("period") in RollingPeriod:
+        first, last = RollingPeriod(sent["period"]).days_on(today)
+        form["from"], form["to"] = str(first), str(last)
+    elif "period" in sent:  # A period's button sends both days, as in `2026-05-01/2026-05-31`.
         form["from"], _slash, form["to"] = sent["period"].partition("/")
     if previous:
         return form, previous.unticked
@@ -122,7 +127,7 @@ def parse_options(list_id: int, form: MultiDict[str, str]) -> ReportOptions:
     if doubt := describe_doubt(form.get("rivals", "")):
         raise InvalidDomain(doubt)
     client = DomainName.parse(form.get("client", ""))
-    period = ReportPeriod.parse(form.get("from", ""), form.get("to", ""), archive_today())
+    period = parse_report_period(form.get("from", ""), form.get("to", ""))
     return ReportOptions(
         user_id=require_user().id,
         list_id=list_id,

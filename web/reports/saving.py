@@ -23,7 +23,6 @@ from hashlib import sha256
 from flask import request
 from werkzeug.datastructures import MultiDict
 
-from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
 from ppcfetch.reports.drafts import (
@@ -46,6 +45,7 @@ from ppcfetch.reports.saved_form import FormEdit, FormKey, SavedForm
 from ppcfetch.reports.user_text import clean_line, clean_lines
 from web.http.unsent import label_of
 from web.http.visitor import require_user, services
+from web.lists.periods import parse_report_period
 from web.reports.checkboxes import CheckboxState
 from web.reports.edit_fields import ROW_KEY, edits_in
 from web.reports.form import rivals_in
@@ -66,7 +66,7 @@ def open_form(list_id: int, links: Sequence[ReportLink], form: Form) -> SavedFor
     form[_DRAFT_OF] = ""
     try:
         client = DomainName.parse(form["client"])
-        period = ReportPeriod.parse(form["from"], form["to"], archive_today())
+        period = parse_report_period(form["from"], form["to"])
     except InvalidDomain, NotAllowedNow:
         _set_baseline(form, _fields_for_all_periods(_parse_fields(form)))
         return None
@@ -259,7 +259,7 @@ def _form_key(
 def _shown_period(form: Form) -> ReportPeriod | None:
     first, _slash, last = form.get(_DRAFT_OF, "").partition("/")
     try:
-        return ReportPeriod.parse(first, last, archive_today())
+        return parse_report_period(first, last)
     except NotAllowedNow:
         return None
 

@@ -18,7 +18,6 @@ from flask import Response, g, redirect, render_template, request, url_for
 from werkzeug.datastructures import MultiDict
 from werkzeug.wrappers import Response as BaseResponse
 
-from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
 from ppcfetch.formatting import _
 from ppcfetch.lists.lists import UserDomainList
@@ -32,7 +31,13 @@ from ppcfetch.reports.report import MAX_COMMENT, MAX_COMPARED, MAX_SENDER, MAX_T
 from ppcfetch.reports.saved_form import SavedForm
 from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import keep_private, require_user, services
-from web.lists.periods import describe_early_end, is_over, named_periods, user_local_date
+from web.lists.periods import (
+    describe_early_end,
+    is_over,
+    latest_day,
+    named_periods,
+    user_local_date,
+)
 from web.reports import blueprint
 from web.reports.checkboxes import CheckboxState, read_checkboxes, require_same_notes
 from web.reports.edit_fields import edits_in, unshown_fields
@@ -287,7 +292,7 @@ def _render_form(page: _FormPage) -> tuple[str, int]:
         "others": [domain for domain in all_domains if domain.name != form["client"]],
         "rivals": rivals_in(form),
         "periods": named_periods(user_local_date()),
-        "latest_day": archive_today() + DAY,
+        "latest_day": latest_day(user_local_date()) + DAY,
         "early_end": early_end,
         # The author's input.
         "form": form,

@@ -295,11 +295,12 @@ def test_a_running_offer_has_its_latest_words(site, ada):
 
 @pytest.mark.ci_cases("1")
 @pytest.mark.parametrize("days", [1, 8])
-def test_a_period_that_ends_on_the_readers_today_ends_on_the_last_day_that_there_is(ada, days):
+def test_a_period_that_ends_tomorrow_ends_on_the_last_day_that_there_is(ada, days):
+    send(ada, "/messages/time-zone", "/messages", zone="America/Los_Angeles")
     today = archive_today()
     theirs = today + timedelta(days=1)
     period = {"from": theirs - timedelta(days=days - 1), "to": theirs}
-    said = f"The period ends on {day(today)}, which is still today in the archive’s Pacific time."
+    said = f"The period ends on {day(today)}, because later days have not begun."
 
     for page in ("/lists/5", "/lists/5/report"):
         assert said in texts(ada, f"{page}?{urlencode(period)}", ".note")

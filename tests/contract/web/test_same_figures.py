@@ -321,7 +321,7 @@ def test_a_wrong_period_is_refused_with_its_reason(site, path):
         "from=soon": "from",
         f"from={today}&to={today - timedelta(1)}": "ends before it begins",
         f"from={today - timedelta(366)}": "at most 366 days",
-        f"from={today + timedelta(2)}": "must begin by",
+        f"from={today + timedelta(3)}": "must begin by",
     }.items():
         refusal = reader.api(f"{path}?{query}")
         assert refusal.status_code in {400, 422}

@@ -1,11 +1,12 @@
 """A spreadsheet loads a list's table and its offers by itself, for a period that moves on."""
 
 from datetime import timedelta
+from zoneinfo import ZoneInfo
 
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.days import archive_today
+from ppcfetch.days import archive_today, today_in
 from tests.contract.web import test_offers
 from tests.contract.web.test_api_list_changes import script
 from tests.contract.web.test_offers import rows_in
@@ -60,25 +61,40 @@ def test_a_list_without_rivals_has_addresses_too(site, ada):
     assert len(rows_in(site.visitor().get(addresses(ada)[1]))) == 3
 
 
-def test_every_row_of_both_files_and_the_api_names_its_period(site, ada):
-    today, api = archive_today(), script(site).get
+# At any hour, these zones have different dates, so one of them differs from the archive's.
+@pytest.mark.parametrize("zone", ["Pacific/Kiritimati", "Pacific/Pago_Pago"])
+def test_every_row_of_both_files_and_the_api_names_its_period_by_the_owners_date(site, ada, zone):
+    send(ada, "/messages/time-zone", "/messages", zone=zone)
+    send(ada, FORM, "/lists/5")
+    today, api, load = today_in(ZoneInfo(zone)), script(site).get, site.visitor().get
     monday, first = today - timedelta(today.weekday()), today.replace(day=1)
-    month_end, tomorrow = first - timedelta(1), today + timedelta(1)
+    month_end, latest = first - timedelta(1), max(today, archive_today())
+    secret_paths = addresses(ada)
 
     for query, days in {
+        "": (today - timedelta(29), today),
         "period=last-week": (monday - timedelta(7), monday - timedelta(1)),
         "period=last-month": (month_end.replace(day=1), month_end),
-        f"from={first}&to={first + timedelta(40)}": (first, today),
-        f"from={tomorrow}": (today, today),
-        "to=9999-12-31": (today - timedelta(29), today),
+        f"from={first}&to={today}": (first, today),
+        f"from={latest + timedelta(1)}": (latest, latest),
+        "to=9999-12-31": (latest - timedelta(29), latest),
     }.items():
-        for rows in (
-            rows_in(ada.get(f"/lists/5/domains.csv?{query}")),
-            rows_in(ada.get(f"/lists/5/offers.csv?{query}")),
-            api(f"/api/v1/lists/5?{query}").json["rows"],
-            api(f"/api/v1/lists/5/offers?{query}").json["offers"],
-        ):
+        files = [ada.get(f"/lists/5/{name}.csv?{query}") for name in ("domains", "offers")]
+        files += [load(f"{path}?{query}") for path in secret_paths]
+        tables = [*map(rows_in, files), api(f"/api/v1/lists/5/offers?{query}").json["offers"]]
+        if query:  # Without a period, the API's rows have none.
+            tables.append(api(f"/api/v1/lists/5?{query}").json["rows"])
+        for rows in tables:
             assert {(row["from"], row["to"]) for row in rows} == {tuple(map(str, days))}, query
+
+    page = BeautifulSoup(ada.get("/lists/5").text, "lxml")
+    assert page.select_one("#period a[href='/messages#zone']").text == zone
+    last_week = f"/lists/5?from={monday - timedelta(7)}&to={monday - timedelta(1)}"
+    assert page.select_one(f"#period a[href='{last_week}']").text == "Last week"
+    for query, last_day in {"": today, "period=last-week": monday - timedelta(1)}.items():
+        form = BeautifulSoup(ada.get(f"/lists/5/report?{query}").text, "lxml")
+        assert form.select_one("#to")["value"] == str(last_day)
+        assert form.select("#period [aria-current]")
 
 
 def test_a_period_that_cannot_be_meant_is_refused_with_its_reason(site, ada):
@@ -88,7 +104,7 @@ def test_a_period_that_cannot_be_meant_is_refused_with_its_reason(site, ada):
     for query, reason in {
         "period=week": "last-week",
         f"period=last-week&to={today}": "not both",
-        f"from={today + timedelta(2)}&to={today + timedelta(9)}": "must begin by",
+        f"from={today + timedelta(3)}&to={today + timedelta(9)}": "must begin by",
     }.items():
         for path in paths:
             refusal = get(f"{path}?{query}")

@@ -1,47 +1,33 @@
-"""Months follow the reader's own date, which east of the archive is often a day ahead."""
+"""The preset periods follow the reader's own date, whatever the archive's date is."""
 
 from datetime import date
 
 import pytest
 
-from ppcfetch.days import archive_today
 from ppcfetch.reports.period import ReportPeriod
 from web.lists.periods import named_periods
 
-DECEMBER = ReportPeriod(date(2030, 12, 1), date(2030, 12, 31))
-MIDDLE = date(2030, 12, 14)
-
 
 @pytest.mark.parametrize(
-    ("period", "reader", "archive", "is_over"),
+    ("today", "name", "days"),
     [
-        (DECEMBER, date(2030, 12, 31), date(2030, 12, 31), False),
-        (DECEMBER, date(2031, 1, 1), date(2030, 12, 31), True),
-        (DECEMBER, date(2030, 12, 31), date(2031, 1, 1), False),
-        (ReportPeriod.until(MIDDLE), date(2030, 12, 15), MIDDLE, False),
-        (ReportPeriod.month_until(MIDDLE), date(2030, 12, 15), MIDDLE, False),
-        (ReportPeriod.until(MIDDLE), date(2030, 12, 15), date(2030, 12, 15), True),
-        (ReportPeriod(date(2030, 12, 8), MIDDLE), date(2030, 12, 15), MIDDLE, True),
+        ("2027-01-31", "Last week", "2027-01-18/2027-01-24"),
+        ("2027-02-01", "Last week", "2027-01-25/2027-01-31"),
+        ("2027-01-04", "Last week", "2026-12-28/2027-01-03"),
+        ("2027-01-31", "Last month", "2026-12-01/2026-12-31"),
+        ("2028-03-01", "Last month", "2028-02-01/2028-02-29"),
+        ("2027-02-01", "This month", "2027-02-01/2027-02-01"),
+        ("2027-02-01", "Last 30 days", "2027-01-03/2027-02-01"),
     ],
 )
-def test_when_a_period_is_over(period, reader, archive, is_over):
-    assert period.is_over(reader, archive) is is_over
+def test_the_days_of_a_preset_period(today, name, days):
+    period = named_periods(date.fromisoformat(today))[name]
+
+    assert f"{period.first}/{period.last}" == days
 
 
-def test_a_reader_whose_month_has_begun_gets_the_archives_month_as_last_month():
-    this_month = archive_today().replace(day=1)
-    first_of_next = date.fromordinal(this_month.toordinal() + 31).replace(day=1)
+def test_a_period_is_over_on_the_readers_next_day():
+    december = ReportPeriod(date(2030, 12, 1), date(2030, 12, 31))
 
-    periods = named_periods(first_of_next)
-
-    assert list(periods) == ["Last 30 days", "Last month"]
-    assert (periods["Last month"].first, periods["Last month"].after) == (this_month, first_of_next)
-
-
-def test_a_reader_on_the_archives_date_gets_this_month_too():
-    today = archive_today()
-
-    periods = named_periods(today)
-
-    assert periods["This month"] == ReportPeriod(today.replace(day=1), today)
-    assert periods["Last month"].after == today.replace(day=1)
+    assert not december.is_over(date(2030, 12, 31))
+    assert december.is_over(date(2031, 1, 1))
