@@ -90,7 +90,8 @@ def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Ma
         "periods": named_periods(today),
         "time_zone": zone_named(user.time_zone).key,
         "period_url": partial(_period_url, list_id),
-        # The offers.
+        # The offers. The reader's today may not have begun in the archive.
+        "offers_day": min(period.last, archive_today()),
         "offers": _group_by_state(list_offers.offers),
         "steps_by_offer": list_offers.steps,
         "more_offers": list_offers.more_offers,

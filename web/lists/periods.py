@@ -30,12 +30,15 @@ def read_local_date(user_id: int) -> date:
 
 def named_periods(today: date) -> Mapping[str, ReportPeriod]:
     """Return the preset periods by link text, the default first."""
-    return {
+    periods = {
         _("Last 30 days"): ReportPeriod.until(today),
         _("Last week"): ReportPeriod.week_before(today),
         _("This month"): ReportPeriod.month_until(today),
         _("Last month"): ReportPeriod.month_before(today),
     }
+    if today.replace(day=1) > archive_today():  # Nothing is known yet of the reader's month.
+        del periods[_("This month")]
+    return periods
 
 
 def is_over(period: ReportPeriod) -> bool:

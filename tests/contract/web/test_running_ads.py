@@ -192,7 +192,8 @@ def test_a_period_is_over_once_the_readers_own_date_has_passed_it(ada, site, *, 
 
 
 @pytest.mark.soak
-def test_a_page_says_once_what_the_second_number_is(ada):
+def test_a_page_says_once_what_the_second_number_is(site, ada):
+    site.run("UPDATE users SET time_zone = 'America/Los_Angeles'")  # As on the domain's page.
     first, last = (day(archive_today() - timedelta(days)) for days in (59, 30))
 
     [count] = texts(ada, f"/domains/{LAUNCHER}", "#comparison, .basis")

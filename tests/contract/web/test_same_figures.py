@@ -221,7 +221,7 @@ def test_the_page_the_files_and_the_api_agree(site, seed):
     last = today - timedelta(random.randint(2, 60))
     past = f"?from={last - timedelta(random.randint(6, 40))}&to={last}"
 
-    for query in (f"?to={today}", f"?from={today - timedelta(7)}", past):
+    for query in (f"?to={today}", f"?from={today - timedelta(7)}&to={today}", past):
         page, rows = reader.page(f"/lists/5{query}"), reader.rows(query)
         check_file(reader, query, rows)
         check_table(page, rows)

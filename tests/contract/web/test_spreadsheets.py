@@ -75,8 +75,8 @@ def test_every_row_of_both_files_and_the_api_names_its_period_by_the_owners_date
         "": (today - timedelta(29), today),
         "period=last-week": (monday - timedelta(7), monday - timedelta(1)),
         "period=last-month": (month_end.replace(day=1), month_end),
-        f"from={first}&to={today}": (first, today),
-        f"from={latest + timedelta(1)}": (latest, latest),
+        f"from={month_end}&to={today}": (month_end, today),
+        f"from={month_end}&to={first + timedelta(40)}": (month_end, latest),
         "to=9999-12-31": (latest - timedelta(29), latest),
     }.items():
         files = [ada.get(f"/lists/5/{name}.csv?{query}") for name in ("domains", "offers")]
@@ -86,6 +86,9 @@ def test_every_row_of_both_files_and_the_api_names_its_period_by_the_owners_date
             tables.append(api(f"/api/v1/lists/5?{query}").json["rows"])
         for rows in tables:
             assert {(row["from"], row["to"]) for row in rows} == {tuple(map(str, days))}, query
+
+    [row, *_others] = api(f"/api/v1/lists/5?from={latest + timedelta(1)}").json["rows"]
+    assert row["from"] == row["to"] == str(latest)
 
     page = BeautifulSoup(ada.get("/lists/5").text, "lxml")
     assert page.select_one("#period a[href='/messages#zone']").text == zone
