@@ -19,6 +19,7 @@ from ppcfetch.archive.suggestions import SuggestedAdvertiser
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.checks.permits.forecast import read_forecast
+from ppcfetch.checks.permits.shortage import describe_earliest_search
 from ppcfetch.errors import InvalidDomain, WaitReason
 from ppcfetch.formatting import _, rough_duration
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -195,11 +196,14 @@ def _why_waiting(connection: Connection, job: Row[Any]) -> str:
     pace = read_pace(connection, RequestKind.SEARCHES, pool, is_automatic=pool is Pool.BULK)
     # A job that `needs_permit` queues for the rate limit. `continues_at` is set if all must wait.
     forecast = None
-    if job.needs_permit:
+    if job.needs_permit and not pace.continues_at:
         forecast = read_forecast(connection, job.id)
-    if forecast and forecast.waits_for_plan:
-        return _("The search waits until the provider’s plan has more searches.")
-    if forecast and (forecast.ahead or forecast.pause) and not pace.continues_at:
+    if forecast and forecast.shortage and forecast.next is None:
+        if forecast.shortage.hourly_limit is None:
+            return _("The search waits until the provider’s plan has more searches.")
+        earliest = describe_earliest_search(forecast.shortage.earliest)
+        return f"{_('The search waits until the hour has room.')} {earliest}".rstrip()
+    if forecast and forecast.ahead and forecast.next is not None:
         return _("The archive is asked in about {}.").format(rough_duration(forecast.next))
     if pace.continues_at or pace.outage or not error or job.wait_reason == WaitReason.RATE_LIMIT:
         return pace.sentence

@@ -14,6 +14,7 @@ from ppcfetch.checks.billing.price import describe_price, read_price
 from ppcfetch.checks.billing.user_limits import limit_reached
 from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.checks.lifecycle.request import ReadAll, Trigger
+from ppcfetch.checks.permits.rule import Urgency
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import duration
@@ -24,7 +25,7 @@ from web.domain_page.freshness import offers_to_continue
 from web.http.rate_limits import BILLED_ASSISTANT_CHECKS, MAX_BILLED_ASSISTANT_CHECKS, count_request
 from web.http.requests import request_look_up
 from web.http.visitor import require_write_key, services, site
-from web.rendering.costs import describe_look_up_coming_wait
+from web.rendering.costs import describe_coming_wait
 
 _ASK_AGAIN = "Call get_domain in a minute, or after any wait that is named here."
 
@@ -97,4 +98,4 @@ def _approve_cost(page: DomainPage, user_id: int) -> str:
 
     if not page.checks:
         searches = f"one search for every 100 ads, at most {price.ceiling}"
-    return f"It costs {searches}. {describe_look_up_coming_wait(price.estimate)}".rstrip()
+    return f"It costs {searches}. {describe_coming_wait(price.estimate, Urgency.FIRST)}".rstrip()

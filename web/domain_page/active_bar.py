@@ -6,6 +6,7 @@ that limit lets this check send its next and its last request. A "search" is one
 provider such as SerpApi bills. `freshness` calls this module and adds the button.
 """
 
+from dataclasses import replace
 from datetime import timedelta
 
 from ppcfetch.accounts.users import User
@@ -16,6 +17,7 @@ from ppcfetch.checks.billing.allowance import PAYER_LIMITS
 from ppcfetch.checks.billing.page_count import expected_page_range
 from ppcfetch.checks.lifecycle.check import Check
 from ppcfetch.checks.permits.forecast import Forecast
+from ppcfetch.checks.permits.shortage import Shortage, describe_earliest_search
 from ppcfetch.errors import WaitReason
 from ppcfetch.formatting import (
     _,
@@ -163,27 +165,33 @@ def _describe_outlook(page: DomainPage, check: Check, cost: RemainingCost | None
         time_left = describe_time_left(check, page.now, pace)
     if not cost:
         return time_left
-    # A check that will be interrupted says so, instead of naming a time.
-    outlook = _describe_interruption(page.waiting, cost) or time_left
-    sentences = [describe_hourly_limit(forecast), _describe_hourly_wait(forecast), outlook]
-    return " ".join(filter(None, sentences))
+    # A check that will be interrupted says so, instead of naming a time or what it needs.
+    interruption = _describe_interruption(page.waiting, cost)
+    if forecast is None or forecast.shortage is None:
+        return interruption or time_left
+    shortage = forecast.shortage
+    if interruption:
+        shortage = replace(shortage, searches=None)
+    return join_details(_describe_shortage(shortage), interruption)
 
 
-def _describe_hourly_wait(forecast: Forecast | None) -> str:
-    """Say when a check continues that waits for the provider's next hour."""
-    if forecast is None or not forecast.pause:
-        return ""
-    return _("This check continues in about {}.").format(rough_duration(forecast.next))
+def _describe_shortage(shortage: Shortage) -> str:
+    """Say which of a provider's limits is in the way and, if the check waits now, what it needs."""
+    hourly_limit = describe_hourly_limit(shortage)
+    if not shortage.is_waiting:
+        return hourly_limit
+    limit_name = _("the hour") if shortage.hourly_limit else _("the plan")
+    wait = _("It waits until {} has room.").format(limit_name)
+    if shortage.searches:
+        template = _("It needs about {}, and waits until {} has room.")
+        wait = template.format(count_searches(shortage.searches), limit_name)
+    return join_details(wait, describe_earliest_search(shortage.earliest), hourly_limit)
 
 
 def _describe_interruption(waiting: WaitStatus, cost: RemainingCost) -> str:
     """Say that the provider's quota, or else the check's own cap, will stop it; "" if neither."""
-    forecast = waiting.forecast
     allowed_searches = min(cost.price.estimate, cost.searches_left)
-    needed_searches = allowed_searches
-    if forecast and forecast.knows_size:  # This includes other jobs' requests until the check ends.
-        needed_searches = forecast.requests
-    shortfall = describe_shortfall(waiting.pace.quota, needed_searches)
+    shortfall = describe_shortfall(waiting.pace.quota, allowed_searches)
     if shortfall:
         return shortfall
     if allowed_searches < cost.price.estimate:
@@ -195,47 +203,40 @@ def _describe_interruption(waiting: WaitStatus, cost: RemainingCost) -> str:
 def _starting_bar(page: DomainPage) -> FreshnessBar:
     """Return the bar of a check that has not received its first page, so its size is unknown."""
     forecast = page.waiting.forecast
-    if forecast and forecast.waits_for_plan:
-        return _plan_bar(page.waiting, forecast)
-    if forecast is None or forecast.next <= PICKUP_TIME:
+    shortage = forecast.shortage if forecast else None
+    if shortage and shortage.is_waiting and shortage.hourly_limit is None:
+        return _plan_bar(page.waiting, shortage)
+    if forecast is None or (forecast.next is not None and forecast.next <= PICKUP_TIME):
         detail = _("The first ads appear in a moment.")
         if page.ads:
             detail = _("Any new ads will be added to those below.")
         return FreshnessBar(BarState.STARTING, _("Asking the archive."), join_details(detail))
-    start_notice = _("The check starts in about {}.").format(rough_duration(forecast.next))
-    pace = page.waiting.pace
-    reason = ""
-    if forecast.needs_room_for:
-        template = _(
-            "It waits until the hour has room for about {}, so that it is not interrupted."
-        )
-        reason = template.format(count_searches(forecast.needs_room_for))
-    detail = join_details(start_notice, reason, describe_hourly_limit(forecast), pace.sentence)
+    sentences = []
+    if forecast.next is not None:
+        sentences.append(_("The check starts in about {}.").format(rough_duration(forecast.next)))
+    if shortage:
+        sentences.append(_describe_shortage(shortage))
+    detail = join_details(*sentences, page.waiting.pace.sentence)
     return FreshnessBar(BarState.QUEUED, _("Waiting for its turn at the archive."), detail)
 
 
-def _plan_bar(waiting: WaitStatus, forecast: Forecast) -> FreshnessBar:
+def _plan_bar(waiting: WaitStatus, shortage: Shortage) -> FreshnessBar:
     """Return the bar of a check that cannot start until the provider's plan has more searches."""
     quota = waiting.pace.quota
-    if forecast.needs_room_for:
-        template = _("It needs about {}, and starts only when it can finish.")
-        reason = template.format(count_searches(forecast.needs_room_for))
-    else:
-        reason = _("Other checks will use the remaining searches.")
     if quota and quota.renews_on:
         renewal = _("It renews on {}.").format(day(quota.renews_on))
     else:
         renewal = _("The operator can add more.")
-    detail = join_details(reason, describe_plan_balance(quota), renewal)
+    detail = join_details(_describe_shortage(shortage), describe_plan_balance(quota), renewal)
     headline = _("Waiting for more searches in the plan.")
     return FreshnessBar(BarState.RESTING, headline, detail, is_warning=True)
 
 
 def _describe_forecast(forecast: Forecast) -> str:
     """Say when the check will end or, failing that, when its next page is due."""
-    if forecast.knows_size:
+    if forecast.knows_size and forecast.end is not None:
         return _("Done in about {}.").format(rough_duration(forecast.end))
-    if forecast.ahead and not forecast.pause:
+    if forecast.ahead and forecast.next is not None:
         return _("The next page comes in about {}.").format(rough_duration(forecast.next))
     return ""
 

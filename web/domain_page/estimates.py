@@ -1,6 +1,7 @@
 """Estimate the start and end of a check.
 
-The domain page's status bar uses these estimates when the rate limiter has no forecast.
+The domain page's status bar uses these estimates when the rate limiter has no forecast. They
+ignore a provider's limits, because a check that those hold up always has a forecast.
 """
 
 from datetime import datetime, timedelta

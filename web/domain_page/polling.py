@@ -9,7 +9,6 @@ import time
 from collections.abc import Callable
 from datetime import timedelta
 from hashlib import blake2s
-from math import ceil
 
 from ppcfetch.catalogue.backlog import describe_ad_backlog
 from ppcfetch.catalogue.views import DomainPage
@@ -50,8 +49,7 @@ def progress_hash(page: DomainPage) -> str:
         page.previews.is_looking_up,
         describe_ad_backlog(page.backlog),
         waiting.pace.sentence,
-        # While the check waits for a provider's next hour, the bar counts the minutes down.
-        waiting.forecast and ceil(waiting.forecast.pause / timedelta(minutes=1)),
+        waiting.forecast and waiting.forecast.shortage,
         latest and (latest.id, latest.state, latest.pages, latest.found, latest.started_at),
         (waiting.ahead, waiting.workers, waiting.is_blocked, waiting.resumes_at, waiting.pause),
     )

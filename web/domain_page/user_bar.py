@@ -2,7 +2,7 @@
 
 The bar says, for example, "Checked 3 days ago" beside the button "Check now". `freshness` chooses
 its text and button. This module reads what that choice needs from the database, and adds what the
-button would cost this user and how long they would have to wait.
+button would cost this user and whether they would have to wait.
 """
 
 from dataclasses import replace
@@ -30,11 +30,7 @@ from web.domain_page.freshness import (
 from web.domain_page.limits import describe_refusal, within_limits
 from web.domain_page.outcome import link_to_outcome
 from web.http.visitor import current_user, services, site
-from web.rendering.costs import (
-    allowance_left,
-    describe_coming_wait,
-    describe_look_up_coming_wait,
-)
+from web.rendering.costs import allowance_left, describe_coming_wait
 
 WITHDRAWN = _(
     "Your request was withdrawn. There were other requests for this check, so it continued."
@@ -82,29 +78,26 @@ def build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessBa
     if is_active or not starts_billed_check:
         return bar
     if unfinished:
-        return _with_wait_to_continue(bar, page, remaining_cost)
+        return _with_wait_to_continue(bar, page, unfinished, remaining_cost)
     return _with_cost_of_new_check(bar, page)
 
 
 def _with_cost_of_new_check(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
-    """Add what a new check would cost, and how long the provider's limits would delay it."""
+    """Add what a new check would cost, and whether the provider's limits would delay it."""
     price = _read_check_price(bar, page)
     bar = with_price(bar, price, allowance_left(price.default_ceiling))
-    if price.needs_agreement:  # A check this long loses its priority before it ends.
-        wait = describe_coming_wait(price.estimate, Urgency.BACKGROUND)
-    else:
-        wait = describe_look_up_coming_wait(
-            price.estimate, is_for_missing_ads=bar.reads_missing_ads
-        )
-    return bar.with_details(wait)
+    # A check for missing ads may not use the searches that are kept for first pages.
+    urgency = Urgency.LOOK_UP if bar.reads_missing_ads else Urgency.FIRST
+    return bar.with_details(describe_coming_wait(price.estimate, urgency))
 
 
 def _with_wait_to_continue(
-    bar: FreshnessBar, page: DomainPage, remaining_cost: RemainingCost | None
+    bar: FreshnessBar, page: DomainPage, check: Check, remaining_cost: RemainingCost | None
 ) -> FreshnessBar:
-    """Add how long continuing a stopped check would be delayed. Its bar already has the cost."""
+    """Add whether continuing a stopped check would be delayed. Its bar already has the cost."""
     price = remaining_cost.price if remaining_cost else _read_check_price(bar, page)
-    return bar.with_details(describe_coming_wait(price.estimate, Urgency.BACKGROUND))
+    searches = price.estimate - price.restart
+    return bar.with_details(describe_coming_wait(searches, Urgency.FIRST, check.pages))
 
 
 def _read_check_price(bar: FreshnessBar, page: DomainPage) -> CheckPrice:

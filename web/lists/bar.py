@@ -12,10 +12,11 @@ from zlib import crc32
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import Backlog, describe_ad_backlog
 from ppcfetch.checks.permits.forecast import Forecast
+from ppcfetch.checks.permits.shortage import describe_earliest_search
 from ppcfetch.formatting import _, ago, number, plural, rough_duration
 from ppcfetch.lists.choice import Tab
 from ppcfetch.lists.table import Totals
-from web.rendering.costs import describe_hourly_limit, describe_shortfall
+from web.rendering.costs import describe_hourly_limit, describe_plan_balance, describe_shortfall
 
 MIN_ENDED_CHECKS = 5
 """The time left is estimated only once this many checks have ended recently."""
@@ -87,9 +88,8 @@ def build_list_bar(
         details = [outlook, _("You may close this page.")]
     else:
         headline = _running_headline(totals)
-        hourly = _describe_hourly_wait(forecast)
         eta = _describe_time_left(totals, pace, forecast, is_waiting=bool(waiting))
-        details = [pace.sentence if pace else "", hourly, eta, _("You may close this page.")]
+        details = [pace.sentence if pace else "", eta, _("You may close this page.")]
     return ListBar(
         headline,
         " ".join(sentence for sentence in (waiting, *details) if sentence),
@@ -139,27 +139,26 @@ def _estimate_from_recent_rate(totals: Totals) -> str:
     return _("About {}–{} min left.").format(max(1, int(low)), ceil(high))
 
 
-def _describe_hourly_wait(forecast: Forecast | None) -> str:
-    """Name the provider's hourly limit if it delays the list, and say when the checks continue."""
-    limit = describe_hourly_limit(forecast)
-    if forecast is None or not forecast.pause:
-        return limit
-    return f"{limit} {_('The checks continue in about {}.').format(rough_duration(forecast.pause))}"
-
-
 def _describe_time_left(
     totals: Totals, pace: Pace | None, forecast: Forecast | None, *, is_waiting: bool
 ) -> str:
-    """Say when the running checks will end, or that the provider's quota will not cover them."""
+    """Say when the running checks will end, or which of a provider's limits holds them up."""
     if pace and (pace.continues_at or pace.outage):  # Requests are suspended or failing.
         return ""
-    requests_needed = totals.running  # Each check needs at least one request.
-    if forecast:
-        requests_needed = max(forecast.requests, requests_needed)
+    shortage = forecast.shortage if forecast else None
+    searches_needed = totals.running  # Each check needs at least one.
+    if shortage and shortage.searches:
+        searches_needed = max(shortage.searches, searches_needed)
     quota = pace.quota if pace else None
-    if shortfall := describe_shortfall(quota, requests_needed):
+    if shortfall := describe_shortfall(quota, searches_needed):
         return shortfall
-    if not forecast:
+    if shortage and shortage.hourly_limit is None:
+        return f"{describe_plan_balance(quota)} {_('That may not be enough to finish.')}"
+    if shortage:
+        outlook = _("The checks continue whenever the hour has room.")
+        earliest = describe_earliest_search(shortage.earliest)
+        return f"{describe_hourly_limit(shortage)} {outlook} {earliest}".rstrip()
+    if forecast is None or forecast.end is None:
         if is_waiting:  # The recent rate predicts nothing while checks await agreement or budget.
             return ""
         return _estimate_from_recent_rate(totals)

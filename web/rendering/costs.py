@@ -15,18 +15,18 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import timedelta
 
-from ppcfetch.archive.pace import read_default_ceiling
+from ppcfetch.archive.pace import read_default_ceiling, read_pace_limits
 from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.brand_alerts.suspects import MAX_CHECKED_SUSPECTS
 from ppcfetch.checks.billing.allowance import read_allowance
 from ppcfetch.checks.billing.total_cost import read_cost
 from ppcfetch.checks.billing.user_limits import describe_next_check, describe_used_allowance
-from ppcfetch.checks.permits.forecast import Forecast
 from ppcfetch.checks.permits.room import read_room
 from ppcfetch.checks.permits.rule import Urgency
+from ppcfetch.checks.permits.shortage import Shortage, describe_earliest_search
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.formatting import _, number, plural, rough_duration
+from ppcfetch.formatting import _, number, plural
 from ppcfetch.lists.list_domains import domains_of_list
 from ppcfetch.lists.rows import Standing, read_list_rows
 from ppcfetch.watches.budget.watch_cost import describe_watch_cost
@@ -62,40 +62,59 @@ def describe_shortfall(quota: Quota | None, needed: int) -> str:
     return text.format(count_searches(quota.searches_left))
 
 
-def describe_hourly_limit(forecast: Forecast | None) -> str:
-    """Name the provider's hourly limit, if a check will have to wait for it."""
-    if forecast is None or forecast.hourly_limit is None:
+def describe_hourly_limit(shortage: Shortage) -> str:
+    """Name the provider's hourly limit, unless it is the plan that lacks searches."""
+    if shortage.hourly_limit is None:
         return ""
     template = _("This site may use {} an hour, and look-ups come first.")
-    return template.format(count_searches(forecast.hourly_limit))
+    return template.format(count_searches(shortage.hourly_limit))
 
 
-def describe_coming_wait(searches: int, urgency: Urgency) -> str:
-    """Warn, beside the button that starts them, that checks of so many searches have to wait."""
+def describe_coming_wait(searches: int, urgency: Urgency, pages_read: int = 0) -> str:
+    """Warn, beside the button that starts them, if checks need more searches than are free.
+
+    `urgency` is the priority at which a check begins. It falls as the check reads more pages.
+    """
     read = services().catalogue.read
     if not site().source.is_billed:
         return ""
-    quota = read(read_quota)
-    if quota is None or quota.ends_at is None:
+    quota, limits = read(read_quota), read(read_pace_limits)
+    if quota is None or quota.ends_at is None or limits is None:
         return ""
     room = read(read_room, quota)  # What is left of the plan, and of the hourly limit.
     if searches > room.plan_left:
         return _("Checking will have to wait until the plan has more searches.")
-    wait = room.hour.wait_for(searches, urgency)
-    if not wait:
+
+    free = room.hour.room_for(Urgency.BACKGROUND)
+    if urgency is not Urgency.BACKGROUND:
+        urgent_pages = limits.interactive_pages - pages_read
+        free = max(free, min(room.hour.room_for(Urgency.LOOK_UP), urgent_pages))
+    if urgency is Urgency.FIRST and not pages_read and room.hour.room_for(Urgency.FIRST):
+        free = max(free, 1)
+    if searches <= free:
         return ""
-    template = _("Checking will have to wait about {} or more for the provider’s hourly limit.")
-    return template.format(rough_duration(wait))
+    if free:
+        return plural(
+            free,
+            "{} search is free this hour; the rest follows later.",
+            "{} searches are free this hour; the rest follows later.",
+        )
+    earliest = describe_earliest_search(room.earliest_search(Urgency.FIRST))
+    return f"{_('Checking will have to wait until the hour has room.')} {earliest}".rstrip()
 
 
-def describe_look_up_coming_wait(searches: int = 1, *, is_for_missing_ads: bool = False) -> str:
-    """Warn that a check which a user starts from a page will have to wait.
-
-    Part of the hourly limit is reserved for first pages, so a one-page check waits the least.
-    """
-    if searches > 1 or is_for_missing_ads:
-        return describe_coming_wait(searches, Urgency.LOOK_UP)
-    return describe_coming_wait(searches, Urgency.FIRST)
+def describe_request_wait() -> str:
+    """Say why a search by name, or for an ad's details, has to wait; empty if it need not."""
+    read = services().catalogue.read
+    quota = read(read_quota) if site().source.is_billed else None
+    if quota is None:
+        return ""
+    if pause := quota.hold():
+        return quota.explain(pause)
+    earliest = read(read_room, quota).earliest_search(Urgency.LOOK_UP)
+    if earliest is None:
+        return ""
+    return f"{_('This hour’s searches are used up.')} {describe_earliest_search(earliest)}"
 
 
 def allowance_left(ordinary: int) -> int | None:
@@ -182,10 +201,8 @@ def estimate_check_cost(
         )
         parts.append(caveat.format(number(default_ceiling)))
     parts.append(describe_plan_balance(read(read_quota), cost.searches))
-    if are_look_ups:
-        wait = describe_look_up_coming_wait(cost.searches)
-    else:
-        wait = describe_coming_wait(cost.searches, Urgency.BACKGROUND)
+    urgency = Urgency.FIRST if are_look_ups else Urgency.BACKGROUND
+    wait = describe_coming_wait(cost.searches, urgency)
     parts.append(wait)
     parts.append(describe_allowance(allowance_left(cost.ordinary), cost.searches))
     sentence = " ".join(filter(None, parts))

@@ -21,7 +21,6 @@ from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import AD_KIND_LABELS, FORMAT_LABELS, count_ads, public_error
-from ppcfetch.checks.permits.hourly_limit import read_look_up_wait
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.formatting import (
     TRANSLATIONS,
@@ -32,7 +31,6 @@ from ppcfetch.formatting import (
     duration,
     number,
     plural,
-    rough_duration,
     sanitise_text,
 )
 from ppcfetch.news.sentences.line import DOUBT_NOTE
@@ -49,7 +47,7 @@ from web.rendering.charts import staircase, step_labels
 from web.rendering.costs import (
     allowance_refusal,
     cost_of_alert,
-    describe_look_up_coming_wait,
+    describe_request_wait,
     estimate_check_cost,
     estimate_list_cost,
     estimate_retry_cost,
@@ -119,8 +117,7 @@ def install(app: Flask) -> None:
         next_check_of_page=next_check_of_page,
         no_ads_label=_no_ads_label,
         no_ads_note=lambda: no_ads_note(site().only_country),
-        coming_wait=describe_look_up_coming_wait,
-        look_up_wait=_describe_look_up_wait,
+        look_up_wait=describe_request_wait,
         number=number,
         outage=_describe_outage,
         picture_address=picture_address,
@@ -163,15 +160,6 @@ def source_lacks(feature: str) -> str:
 def _describe_outage(request_kind: str = RequestKind.SEARCHES) -> str:
     """Explain why all archive requests of one kind are failing; empty if they work."""
     return services().catalogue.read(read_pace, RequestKind(request_kind)).outage
-
-
-def _describe_look_up_wait() -> str:
-    """Say how long a user's request waits for a provider's next hour; empty if it need not."""
-    wait = services().catalogue.read(read_look_up_wait)
-    if not wait:
-        return ""
-    template = _("This hour’s searches are used up. The archive is asked in about {}.")
-    return template.format(rough_duration(wait))
 
 
 def _no_ads_label() -> str:

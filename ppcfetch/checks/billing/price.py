@@ -50,6 +50,8 @@ class CheckPrice:
     """False if the number of ads is unknown, so that the estimate is only a minimum."""
     reserve: int = 0
     """The searches that the ceiling must allow beyond the estimate."""
+    restart: int = 0
+    """The part of the estimate that is spent only if a stopped check has to start again."""
 
     @property
     def needs_agreement(self) -> bool:
@@ -97,10 +99,10 @@ def price_remainder(size: DomainSize, check: Check) -> CheckPrice:
     length = revise_length(size, check)
     estimate = max(length.pages - check.pages, 1)
 
-    reserve = 0
+    reserve = restart = 0
     if check.has_stopped:
         if may_have_to_restart(check, size.now):
-            estimate += check.pages
+            restart = check.pages
         if length.is_known:
             # The price promises an end, so retries must not stop the check just before it.
             reserve = RETRY_SEARCHES
@@ -108,11 +110,12 @@ def price_remainder(size: DomainSize, check: Check) -> CheckPrice:
     return CheckPrice(
         check.kind,
         check.until,
-        estimate,
+        estimate + restart,
         size.default_ceiling,
         _unattended_ceiling(size),
         is_known=length.is_known,
         reserve=reserve,
+        restart=restart,
     )
 
 

@@ -15,7 +15,7 @@ from ppcfetch.checks.billing.domain_size import read_sizes
 from ppcfetch.checks.billing.price import CheckPrice, describe_price, price_check
 from ppcfetch.checks.lifecycle.check import Check, CheckDepth, recently_stopped_sql
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.formatting import _
+from ppcfetch.formatting import _, number, plural
 from ppcfetch.infrastructure.database.sql import run_sql
 
 
@@ -110,4 +110,8 @@ def describe_remaining_price(check: Check, price: CheckPrice) -> str:
     if not price.is_known or not has_estimate:
         template = _("The number of ads is unknown. The next {} searches read 100 ads each.")
         return template.format(price.ceiling)
+    if price.restart:
+        template = _("The rest costs about {}, or {} if the check has to start again; at most {}.")
+        searches = plural(price.estimate - price.restart, "{} search", "{} searches")
+        return template.format(searches, number(price.estimate), number(price.ceiling))
     return _("The rest costs {}.").format(describe_price(price.estimate, price.ceiling))

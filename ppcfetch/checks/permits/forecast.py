@@ -4,7 +4,8 @@ Every request to Google's ad archive needs a permit from a token bucket. A forec
 permits granted until the job is done, if no new jobs arrive, and divides them by the request rate.
 
 If a paid provider such as SerpApi relays the requests, the job must also wait for *room*: searches
-that are left in the provider's hourly limit, and in its monthly plan.
+that are left in the provider's hourly limit, and in its monthly plan. Such a wait is not
+estimated; see `shortage`.
 """
 
 from dataclasses import dataclass, replace
@@ -13,11 +14,13 @@ from datetime import timedelta
 from sqlalchemy import Connection
 
 from ppcfetch.archive.pace import Pace, PaceLimits, read_pace, read_pace_limits
+from ppcfetch.checks.permits.front_jobs import urgency_of_job
+from ppcfetch.checks.permits.hourly_limit import WINDOW
 from ppcfetch.checks.permits.permit_queue import PermitQueue, read_permit_queue
 from ppcfetch.checks.permits.queued_work import read_admitted_checks, read_work
-from ppcfetch.checks.permits.room import Need, Room
-from ppcfetch.checks.permits.room_forecast import RoomWaits, forecast_room
+from ppcfetch.checks.permits.room import Room
 from ppcfetch.checks.permits.rule import Urgency
+from ppcfetch.checks.permits.shortage import Shortage, explain_shortage
 from ppcfetch.checks.permits.simulation import PermitCount, Simulation
 from ppcfetch.pool import Pool
 
@@ -33,22 +36,15 @@ class Forecast:
 
     ahead: int
     """The number of requests that go before the job's next request."""
-    next: timedelta
-    """The time until the job's next request."""
-    end: timedelta
-    """The time until the job's last request."""
+    next: timedelta | None
+    """The time until the job's next request; None if the `shortage` may delay even that."""
+    end: timedelta | None
+    """The time until the job's last request; None if there is a `shortage`."""
     knows_size: bool
     """If false, `end` assumes a job of average length."""
     requests: int = 0
     """The number of requests, of all jobs, up to this job's last request."""
-    hourly_limit: int | None = None
-    """The provider's hourly limit, if the job will have to wait for it before it ends."""
-    pause: timedelta = timedelta(0)
-    """The time until the hourly limit allows any job of the same requester a search."""
-    needs_room_for: int = 0
-    """If the job waits because too few searches are free for all of it, how many it needs."""
-    waits_for_plan: bool = False
-    """Whether the job's next request waits for the plan to renew, so that no time applies."""
+    shortage: Shortage | None = None
 
 
 def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
@@ -80,16 +76,31 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
         knows_size=work[job_id].knows_size,
         requests=until_end.granted,
     )
-    if queue.room is None:  # Only a provider has an hourly limit and a plan.
+    room = queue.room
+    if room is None:  # Only a provider has an hourly limit and a plan.
         return forecast
 
-    waits = forecast_room(job_id, work, queue, room=queue.room, limits=limits)
-    forecast = _add_provider_waits(forecast, waits, queue.room, queue.needs[job_id])
-    waits_for_room = forecast.hourly_limit or forecast.waits_for_plan
-    waits_for_worker = job.state == "queued" and not (job.needs_permit or waits_for_room)
-    if waits_for_worker:
-        return None
-    return forecast
+    need = queue.needs[job_id]
+    reserved = room.set_aside(queue.needs.values()).get(job_id, 0)
+    own_hourly_rate = WINDOW.total_seconds() / token_time
+    has_room = reserved > 0
+    if need.is_known and need.urgency is not Urgency.FIRST:  # A first page reserves only itself.
+        has_room = reserved >= min(need.searches, own_hourly_rate)
+    last_urgency = urgency_of_job(job, limits, job.pages + work[job_id].pages_left - 1)
+    if has_room and _fits(forecast.requests, room, last_urgency, own_hourly_rate):
+        waits_for_worker = job.state == "queued" and not job.needs_permit
+        return None if waits_for_worker else forecast
+
+    if not (reserved and _fits(forecast.ahead + 1, room, need.urgency, own_hourly_rate)):
+        forecast = replace(forecast, next=None)
+    shortage = explain_shortage(job, need, room, limits, is_waiting=not reserved)
+    return replace(forecast, end=None, shortage=shortage)
+
+
+def _fits(searches: int, room: Room, urgency: Urgency, own_hourly_rate: float) -> bool:
+    """Return whether a provider has room for so many searches, sent at our own rate."""
+    searches_this_hour = min(searches, own_hourly_rate)
+    return searches <= room.plan_left and searches_this_hour <= room.hour.room_for(urgency)
 
 
 def _is_rate_limited(job_id: int, queue: PermitQueue, limits: PaceLimits) -> bool:
@@ -118,39 +129,6 @@ def _time_for(count: PermitCount, queue: PermitQueue, pace: Pace, token_time: fl
     # The bucket has gained at most the reserve and one token, or a job would have got a permit.
     seconds_filled = min(seconds_since_empty, (count.refill + 1) * token_time)
     wait = pace.time_for(tokens_needed) - timedelta(seconds=seconds_filled)
+    if queue.room is not None:
+        wait = max(wait, (count.granted - 1) * _PROVIDER_REQUEST_TIME)
     return max(wait, pace.wait)  # Nothing is sent before a block or other suspension has ended.
-
-
-def _add_provider_waits(forecast: Forecast, waits: RoomWaits, room: Room, need: Need) -> Forecast:
-    # `waits` comes from a simulation, which stops early if the queue is long or the plan runs out.
-    # For a search that it has not reached, assume that no job passes another.
-    next_wait = waits.until_next_search
-    if next_wait is None:
-        next_wait = room.hour.wait_for(forecast.ahead + 1, need.urgency)
-
-    searches = waits.searches
-    last_wait = waits.until_last_search
-    if last_wait is None:
-        searches = max(searches, forecast.requests)
-        if waits.exceeds_plan:
-            searches = max(searches, room.plan_left + 1)
-        last_wait = room.hour.wait_for(searches, Urgency.BACKGROUND)
-
-    # The slowest of three decides: our rate limit, the provider's limits, and its response times.
-    forecast = replace(
-        forecast,
-        next=max(forecast.next, next_wait, forecast.ahead * _PROVIDER_REQUEST_TIME),
-        end=max(forecast.end, last_wait, searches * _PROVIDER_REQUEST_TIME),
-        requests=searches,
-    )
-
-    # Add the reasons for the wait, so that the site can explain it.
-    fits_only_partly = 0 < room.free_for(need.urgency) < need.searches
-    if fits_only_partly and room.is_worth_waiting(need):
-        forecast = replace(forecast, needs_room_for=need.searches)
-    plan_runs_out_first = waits.exceeds_plan and waits.until_next_search is None
-    if plan_runs_out_first:
-        return replace(forecast, waits_for_plan=True)
-    if last_wait:
-        forecast = replace(forecast, hourly_limit=room.hour.limit)
-    return replace(forecast, pause=waits.until_requester_sends or timedelta(0))

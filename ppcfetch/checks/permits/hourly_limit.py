@@ -12,13 +12,13 @@ This module only counts. `permits.room` decides which jobs get the searches that
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import timedelta
 from math import ceil
 
 from sqlalchemy import Connection
 
-from ppcfetch.archive.postgres.quota import Quota, read_quota
+from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.checks.permits.rule import Urgency
 from ppcfetch.infrastructure.database.sql import run_sql
 
@@ -79,34 +79,10 @@ class HourlyUsage:
             must_expire -= expiring
         return wait + full_hours * WINDOW
 
-    def after_sending(self, searches: int) -> HourlyUsage:
-        """Return the usage after sending so many searches now."""
-        earlier = []
-        sent_now = searches
-        for delay, count in self.expiries:
-            if delay < WINDOW:
-                earlier.append((delay, count))
-            else:  # These were sent just now too, so they share the last entry.
-                sent_now += count
-        return replace(self, expiries=[*earlier, (WINDOW, sent_now)])
-
-    def after_waiting(self, wait: timedelta) -> HourlyUsage:
-        """Return the usage after a time in which nothing is sent."""
-        expiries = [(delay - wait, searches) for delay, searches in self.expiries if delay > wait]
-        return replace(self, expiries=expiries)
-
 
 def background_searches_per_day(quota: Quota) -> int:
     """Return the most searches that the hourly limit allows background work in a day."""
     return 24 * HourlyUsage(_limit_of(quota)).limit_for(Urgency.BACKGROUND)
-
-
-def read_look_up_wait(connection: Connection) -> timedelta:
-    """Return how long a user's request waits for room in the hour; zero without a provider."""
-    quota = read_quota(connection)
-    if quota is None:
-        return timedelta(0)
-    return read_hourly_usage(connection, quota).wait_for(1, Urgency.LOOK_UP)
 
 
 def read_hourly_usage(connection: Connection, quota: Quota) -> HourlyUsage:
@@ -119,7 +95,8 @@ def read_hourly_usage(connection: Connection, quota: Quota) -> HourlyUsage:
         WHERE sent_at > {since}
             -- If the clock was set back by days, the searches of those days must not stop all work.
             AND sent_at < {until}
-        GROUP BY date_trunc('minute', sent_at)
+        -- Pages name the minute in which a row expires, so all its searches must expire in it.
+        GROUP BY date_trunc('minute', sent_at + CAST({WINDOW} AS interval))
         ORDER BY last_sent_at
     """
     rows = run_sql(connection, select_searches_by_minute)

@@ -11,12 +11,12 @@ not fit, but each requester runs only one of them at a time.
 Checks that a user waits for (`Urgency.LOOK_UP`) go before background work, and their first pages
 (`Urgency.FIRST`) go before everything else.
 
-The `gate` enforces the rule, and `room_forecast` plays it forward.
+The `gate` enforces the rule, and `shortage` explains the waits that it causes.
 """
 
 from collections import Counter
 from collections.abc import Collection
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from sys import maxsize
 
@@ -59,6 +59,13 @@ class Room:
     def free_for(self, urgency: Urgency) -> int:
         """Return how many searches of this urgency may be sent now."""
         return min(self.hour.room_for(urgency), self.plan_left)
+
+    def earliest_search(self, urgency: Urgency) -> datetime | None:
+        """Return when the hour next has room for a search of this urgency; None if it has now."""
+        wait = self.hour.wait_for(1, urgency)
+        if not wait:
+            return None
+        return self.now + wait
 
     def is_worth_waiting(self, need: Need) -> bool:
         """Return whether a job should wait until there is room for all its searches."""
@@ -113,15 +120,6 @@ class Room:
             need.request.turn,  # The job's position among its requester's jobs.
             need.request.job,
         )
-
-    def after_sending(self, searches: int) -> Room:
-        """Return the room that is left after sending so many searches now."""
-        hour = self.hour.after_sending(searches)
-        return replace(self, hour=hour, plan_left=self.plan_left - searches)
-
-    def after_waiting(self, delay: timedelta) -> Room:
-        """Return the room after a time in which nothing is sent."""
-        return replace(self, now=self.now + delay, hour=self.hour.after_waiting(delay))
 
 
 def read_room(connection: Connection, quota: Quota) -> Room:

@@ -25,7 +25,7 @@ from ppcfetch.checks.permits.forecast import read_forecast
 from ppcfetch.checks.permits.upcoming import read_upcoming
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, StreamUnavailable, WaitReason
-from ppcfetch.formatting import duration
+from ppcfetch.formatting import duration, format_moment
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.redis.keys import Keys
@@ -247,16 +247,16 @@ def _with_forecast(engine: Engine, explanation: Explanation) -> Explanation:
         forecast = read_forecast(connection, explanation.job.id)
         upcoming = read_upcoming(connection)
     why = list(explanation.why)
-    if forecast and forecast.waits_for_plan:
+    shortage = forecast.shortage if forecast else None
+    if shortage and shortage.is_waiting and shortage.hourly_limit is None:
         wait = "the plan has too few searches left for it, so it waits until there are more"
         return replace(explanation, why=(wait, *why), upcoming=upcoming)
-    if forecast and forecast.pause and forecast.hourly_limit:
-        wait = (
-            f"it waits for the provider's limit of {forecast.hourly_limit:,} searches an hour,"
-            f" and continues by itself in about {duration(forecast.next)}"
-        )
+    if shortage and shortage.is_waiting:
+        wait = f"it waits for the provider's limit of {shortage.hourly_limit:,} searches an hour"
+        if shortage.earliest:
+            wait += f", at least until {format_moment(shortage.earliest)}"
         return replace(explanation, why=(wait, *why), forecast=forecast, upcoming=upcoming)
-    if forecast:
+    if forecast and forecast.next is not None:
         when = f"its own is in about {duration(forecast.next)}"
         why.append(f"requests before its next one: {forecast.ahead:,}; {when}")
     if upcoming:

@@ -1,6 +1,9 @@
 """Situations in which a provider's last searches may be wasted, for tests and benchmarks."""
 
-from tests.contract.over_time.billed_rig import HOUR
+import re
+from datetime import UTC, datetime, time
+
+from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.moving_shop import RIVAL, MovingShop, running_ads, use_searches
 from tests.contract.over_time.steady_shop import MORNING
 
@@ -15,6 +18,20 @@ def open_site(start, settings=(), **plan):
     for worker in ("bulk.1", "interactive.1"):
         site.postgres.run("INSERT INTO workers VALUES (:name, 'p', 'infinity')", name=worker)
     return site
+
+
+def words_of(page):
+    return " ".join(page.split())
+
+
+def earliest_search(site, page):
+    """Return the earliest time that a page names for the next search, or None."""
+    named = re.search(r"next search can be sent at (\S+) UTC at the earliest", words_of(page))
+    if named is None:
+        return None
+    an_hour_ago = site.now - HOUR
+    earliest = datetime.combine(an_hour_ago.date(), time.fromisoformat(named[1]), UTC)
+    return earliest if earliest > an_hour_ago else earliest + DAY
 
 
 def shops(count):

@@ -7,12 +7,14 @@ from random import Random
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import format_moment
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.explain import explain_job
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.throttling import is_pool_throttled
 from ppcfetch.pool import Pool
 from tests.contract.over_time.billed_rig import DAY, HOUR
+from tests.contract.over_time.finishing import earliest_search, words_of
 from tests.contract.over_time.moving_shop import (
     RIVAL,
     MovingShop,
@@ -35,10 +37,6 @@ HALF_READ = "SELECT domain FROM fetches WHERE state = 'active' AND pages > 0"
 def add_list(person, sizes):
     domains = "\n".join(f"ads-{ads}.example" for ads in sizes)
     return person.post("/lists", name=f"Rivals {sizes[0]}", domains=domains).location
-
-
-def words_of(page):
-    return " ".join(page.split())
 
 
 def test_a_list_stops_at_four_fifths_and_the_last_searches_are_for_first_pages(start):
@@ -165,14 +163,20 @@ def test_a_wait_for_the_next_hour_is_explained_and_needs_nobody(start):
     why = explain_job(worker.engine, inspector, worker.settings, DomainName(domain)).why
 
     assert "This site may use 50 searches an hour" in list_page
-    # The moved clock also advances with real time, so a slow machine may lose a minute.
-    wait = "in about (39|40) minutes"
-    assert re.search(f"The checks continue {wait}. Done in about (99|100) minutes", list_page)
-    assert re.search(f"This check continues {wait}", words_of(site.page(domain)))
-    assert any(re.search(f"continues by itself {wait}", reason) for reason in why)
+    assert "The checks continue whenever the hour has room. You may close" in list_page
+    # No page names a time, because a user who asks for one of the checks gets a search at once.
+    assert "waits until the hour has room. This site may use" in site.page(domain)
+    assert "it waits for the provider's limit of 50 searches an hour" in why
     assert is_pool_throttled(worker.engine, inspector, Pool.BULK)
     assert (site.alarms(), site.late()) == ({}, "")
     assert "Checks are running as usual." in site.ada.get("/status").text
+
+    use_searches(site, 10)
+    earliest = earliest_search(site, site.page(domain))
+    why = explain_job(worker.engine, inspector, worker.settings, DomainName(domain)).why
+    assert 35 * MINUTE < earliest - site.now < 41 * MINUTE
+    assert earliest_search(site, site.ada.get(address).text) <= earliest
+    assert why[0].endswith(f"an hour, at least until {format_moment(earliest)}")
 
 
 def test_an_ad_s_details_leave_the_last_searches_to_first_pages_and_say_how_long_they_wait(start):
@@ -186,7 +190,30 @@ def test_an_ad_s_details_leave_the_last_searches_to_first_pages_and_say_how_long
     site.worker.work()
 
     assert site.billed == 1
-    assert re.search("The archive is asked in about (59|60) minutes", site.ada.get(address).text)
+    assert earliest_search(site, site.ada.get(address).text) > site.now + 55 * MINUTE
+
+
+def test_a_search_by_name_says_that_it_waits_for_the_hour(start):
+    site = start("searchapi", **FREE_PLAN)
+    use_searches(site, 45)
+    beside_button = site.ada.get("/search?q=wren").text
+
+    site.site.services.suggestions.request("wren", site.ada.id, pages_per_day=None)
+    site.worker.work()
+
+    page = site.ada.get("/search?q=wren").text
+    assert "The search waits until the hour has room." in page
+    assert earliest_search(site, page) == earliest_search(site, beside_button) > site.now
+
+
+def test_an_operator_s_rate_below_the_hourly_limit_keeps_its_estimate(start):
+    settings = {"archive_requests_per_second": 0.002, "ask_above_pages": 100}
+    site = start("serpapi", settings, **FREE_PLAN)
+    site.postgres.run("INSERT INTO workers VALUES ('interactive.1', 'p', 'infinity')")
+
+    site.look_up("ads-5005.example")
+
+    assert "Done in about" in site.page("ads-5005.example")
 
 
 @pytest.mark.soak

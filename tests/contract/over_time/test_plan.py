@@ -154,9 +154,8 @@ def test_a_first_check_stops_and_says_what_the_rest_costs(start):
 
     page = site.page(LARGE)
     assert site.billed == 2
-    assert (
-        "stopped 2 months ago. The rest costs about 5 searches, at most 9. The plan has 250" in page
-    )
+    assert "stopped 2 months ago. The rest costs about 3 searches, or 5 if the check has to" in page
+    assert "start again; at most 9. The plan has 250" in page
     assert "stopped at its ceiling" not in page
     assert "under way" not in page
     assert 'name="read_all" value="yes"' in page
@@ -254,7 +253,8 @@ def test_pages_promise_no_end_that_the_plan_cannot_pay_for(start):
     site.read_account(force=True)
 
     for page in (site.page(huge), site.ada.get(address).text):
-        assert "Done in about" in page
+        assert "not enough to finish" not in page
+        assert "the hour has room" in page
 
 
 def test_a_preview_does_not_call_a_waiting_check_running(start):

@@ -13,30 +13,25 @@ from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.finishing import (
     MOVING_ADS,
     cut_after_first_page,
+    earliest_search,
     finished,
     leave_a_gap,
     look_up_large_domains,
     open_site,
     shops,
     stored_ads,
+    words_of,
 )
 from tests.contract.over_time.moving_shop import RIVAL, use_searches
 from tests.contract.over_time.slow_provider import Workers
 from tests.contract.over_time.steady_shop import MORNING
+from tests.contract.over_time.stopping import create_list
 
 pytestmark = pytest.mark.proof
 
 MINUTE = timedelta(minutes=1)
 WILL_WAIT = "Checking will have to wait"
-
-
-def words_of(page):
-    return " ".join(page.split())
-
-
-def promised_wait(site, domain, sentence):
-    minutes = re.search(rf"{sentence} in about (\d+) minutes", words_of(site.page(domain)))
-    return int(minutes[1]) * MINUTE
+FOLLOWS_LATER = "free this hour; the rest follows later."
 
 
 def leave_in_plan(site, searches):
@@ -71,19 +66,18 @@ def test_a_check_for_missing_ads_waits_until_it_can_finish_and_lets_smaller_ones
     site = open_site(start)
     leave_a_gap(site)
     assert "costs about 8 searches" in words_of(site.page(RIVAL))
-    assert WILL_WAIT not in site.page(RIVAL)
+    assert FOLLOWS_LATER not in site.page(RIVAL)
     use_searches(site, 40)
     site.worker.passes(20 * MINUTE)
-    assert re.search(f"{WILL_WAIT} about (39|40) minutes", words_of(site.page(RIVAL)))
+    assert f"5 searches are {FOLLOWS_LATER}" in words_of(site.page(RIVAL))
     billed = site.billed
 
     site.press(RIVAL)
     site.look_up("ads-250.example")
 
     assert (site.billed - billed, finished(site)) == (3, ["ads-250.example"])
-    assert "until the hour has room for about 8 searches" in words_of(site.page(RIVAL))
-    wait = promised_wait(site, RIVAL, "The check starts")
-    site.passes(wait - 2 * MINUTE)
+    assert "It needs about 8 searches, and waits until the hour has room." in site.page(RIVAL)
+    site.passes(38 * MINUTE)
     assert site.billed - billed == 3
     site.passes(4 * MINUTE)
     assert (site.billed - billed, stored_ads(site)) == (3 + 8, MOVING_ADS)
@@ -99,7 +93,7 @@ def test_a_check_that_the_plan_cannot_finish_waits_for_its_renewal(start):
     site.passes(DAY, step=DAY / 2)
 
     page = words_of(site.page(RIVAL))
-    assert "It needs about 8 searches, and starts only when it can finish." in page
+    assert "It needs about 8 searches, and waits until the plan has room." in page
     assert "The plan has 5 searches left. It renews on" in page
     worker, inspector = site.worker, RedisInspector(site.worker.redis.general, Keys())
     why = explain_job(worker.engine, inspector, worker.settings, DomainName(RIVAL)).why
@@ -181,13 +175,60 @@ def test_the_time_on_a_waiting_page_is_true_behind_large_look_ups(start):
     site.look_up("ads-350.example")
     domain = "ads-350.example"
 
-    wait = promised_wait(site, domain, "This check continues")
-    assert promised_wait(site, domain, "Done") - wait <= MINUTE
+    page = site.page(domain)
+    assert "Done " not in page
 
-    site.passes(wait - 2 * MINUTE)
+    site.passes(earliest_search(site, page) - site.now - MINUTE)
     assert finished(site) == []
     site.passes(4 * MINUTE)
     assert finished(site) == [domain]
+
+
+def test_read_all_names_both_prices_and_the_searches_that_are_free(start):
+    site = open_site(start, {"ask_above_pages": 9}, per_month=1000)
+    domain = "ads-5005.example"
+    site.look_up(domain)
+    site.worker.passes(3 * HOUR)
+
+    page = site.page(domain)
+    assert "The rest costs about 46 searches, or 55 if the check has to start again" in page
+    assert f"40 searches are {FOLLOWS_LATER}" in page
+    assert WILL_WAIT not in page
+
+    site.press(domain)
+    site.worker.work()
+    assert site.billed == 9 + 40
+
+
+@pytest.mark.ci_cases("41-4")
+@pytest.mark.parametrize(("used", "free"), [(10, 30), (30, 11), (41, 4), (44, 1), (45, 0)])
+def test_the_searches_that_a_button_calls_free_are_sent_at_once(start, used, free):
+    site = open_site(start, {"ask_above_pages": 9}, per_month=1000)
+    domain = "ads-5005.example"
+    site.look_up(domain)
+    site.worker.passes(3 * HOUR)
+    use_searches(site, used)
+
+    page = site.page(domain)
+    site.press(domain)
+    site.worker.work()
+
+    assert site.billed == 9 + free
+    assert re.search(f" {free} search.* {FOLLOWS_LATER}" if free else WILL_WAIT, page)
+
+
+def test_a_list_whose_last_check_waits_in_the_middle_of_a_page_names_no_time_left(start):
+    site = open_site(start)
+    use_searches(site, 44)
+    domains = [f"ads-{ads}.example" for ads in (1, 2, 3, 4, 5, 0)]
+    address = create_list(site, site.ada, domains)
+
+    for domain in domains:  # The empty first page of the last domain is requested twice.
+        site.look_up(domain)
+
+    page = site.ada.get(address).text
+    assert "min left" not in page
+    assert "The checks continue whenever the hour has room." in page
 
 
 @pytest.mark.soak

@@ -466,7 +466,8 @@ def test_a_slow_check_names_the_hourly_limit_and_its_ceiling(start):
 
     page = site.page("ads-50000.example")
     assert "This site may use 4 searches an hour" in page
-    assert "This check continues in about 60 minutes. It may use another" in page
+    assert "It waits until the hour has room. The next search can be sent at" in page
+    assert "It may use another" in page
     assert "not enough to finish" not in page
 
 
