@@ -20,6 +20,7 @@ from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure import logs
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
 from ppcfetch.infrastructure.database.facts import read_fact
+from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.infrastructure.local_servers import folder as files
 from ppcfetch.infrastructure.local_servers.backup_folder import (
     PREFIX,
@@ -76,6 +77,10 @@ class AutomaticBackups:
         if self._failed_at is not None and self._failed_at <= now < self._failed_at + _RETRY_DELAY:
             return
         with translate_db_errors(), maintenance_engine(self._url).connect() as connection:
+            # The operator is still repeating what the restore has undone, such as forgetting a
+            # domain. A backup would lack those changes, and stay the newest one for a day.
+            if is_closed_after_restore(connection):
+                return
             epoch = read_fact(connection, "epoch")
             all_backups = list_backups(self._folder)
             own_backups = [backup for backup in all_backups if has_epoch(backup.path, epoch)]

@@ -11,6 +11,7 @@ from sqlalchemy import Engine
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.facts import read_fact
+from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.operations.alarms.lifecycle import is_problem_stored
 from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.operations.upkeep import (
@@ -59,6 +60,8 @@ class FailingBackup:
                 message = read_failed_automatic_backup(connection)
             lateness = read_overdue_backup(connection, self._overdue)
             last_backup = read_fact(connection, "last backup")
+            if self._is_automatic and is_closed_after_restore(connection):
+                lateness = None  # Automatic backups wait until the site is open.
         if message is None and lateness is not None and not self._may_catch_up(last_backup):
             message = lateness
         return AlarmProblem(message, lasted=self._grace_period) if message else None

@@ -198,6 +198,24 @@ def test_a_computer_that_was_off_gets_an_hour_to_catch_up(commands, backups):
     assert "overdue" in make_cause(commands)().message, "a restarted worker keeps the alarm"
 
 
+def test_the_first_backup_after_a_restore_waits_until_the_site_is_open(commands, backups, folder):
+    commands.database.run("INSERT INTO facts VALUES ('last backup', now() - interval '7 days')")
+    assert commands.run("db", "go-live", "--restored").exit_code == 0
+    seconds = 0
+    cause = make_cause(commands, clock=lambda: seconds)
+
+    run_on_days(backups, 0)
+    assert not folder.exists()
+    assert cause() is None
+    seconds = 10_000
+    assert cause() is None, "the backup is not late while it has to wait"
+
+    assert commands.run("db", "dismiss-restore", "--revoke").exit_code == 0
+    assert cause() is None
+    run_on_days(backups, 0.25)
+    assert days_in(folder) == [0.25]
+
+
 def test_git_ignores_the_backups_and_no_other_file(backups, folder, tmp_path):
     require("git", found=shutil.which("git"))
     subprocess.run(["git", "init", "--quiet"], cwd=tmp_path, check=True)
