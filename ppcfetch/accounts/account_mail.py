@@ -187,13 +187,13 @@ class AccountMail:
             # Any delivered link makes the error of an earlier invitation obsolete.
             set_invitation_error(self._engine, account.user.id, None)
             self._dequeue(queued)
-            log.info("password_link.sent", user=account.user.id)
+            log.info("password_link.sent")
             return
 
         if queued.is_invitation:
             # Operators are shown why an invitation has failed.
             set_invitation_error(self._engine, account.user.id, error)
-        log.warning("password_link.failed", user=account.user.id, error=error)
+        log.warning("password_link.failed", error=error)
 
     def _compose_password_mail(self, queued: Row[Any], account: UserAccount, site: str) -> Mail:
         """Create a password link, and return the e-mail that carries it."""
@@ -249,7 +249,7 @@ class AccountMail:
         account = self._users.by_email(email)
         if account is None and queued.is_new:
             account = UserAccount(self._users.add(email, UNCONFIRMED), UNCONFIRMED)
-            structlog.get_logger().info("user.registered", user=account.user.id)
+            structlog.get_logger().info("user.registered")
         return account
 
     def _delete_unused_accounts(self) -> None:

@@ -31,7 +31,7 @@ def create_key() -> BaseResponse:
         key = services().keys.create(user.id, name, may_request=may_request)
     except NotAllowedNow as error:
         return account_page(str(error))
-    structlog.get_logger().info("key.created", user=user.id)
+    structlog.get_logger().info("key.created")
     response = redirect(url_for("accounts.show"), HTTPStatus.SEE_OTHER)
     message = _("Your new API key is ready. Copy it now; it will not be shown again:")
     set_flash(response, FlashMessage(message, secret=key))
@@ -71,7 +71,7 @@ def delete() -> BaseResponse:
         services().delete_user(EmailAddress(user.email))
     except NotAllowedNow as error:
         return account_page(str(error))
-    structlog.get_logger().info("user.deleted", user=user.id)
+    structlog.get_logger().info("user.deleted")
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     sign_out(response)
     set_flash(response, FlashMessage(DELETED))

@@ -99,7 +99,7 @@ def set_new(token: str) -> Response:
         revoked = links.set_password(token, passwords.hash(password), revoke=revoke)
     except LinkExpired as expired:
         return forgotten_form(HTTPStatus.GONE, str(expired))
-    structlog.get_logger().info("user.password_changed", user=user.id)
+    structlog.get_logger().info("user.password_changed")
     response = redirect(return_url() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
     sign_in(response, user, with_code=needs_code, method=method)
     report_revoked(response, revoked)

@@ -136,7 +136,7 @@ def send_register() -> Response:
         return register_form(HTTPStatus.UNPROCESSABLE_ENTITY, NOT_CREATED)
     except NotAllowedNow as error:
         return register_form(HTTPStatus.UNPROCESSABLE_ENTITY, str(error))
-    structlog.get_logger().info("user.registered", user=user.id)
+    structlog.get_logger().info("user.registered")
     return finish_sign_in(user, "registration")
 
 
@@ -167,7 +167,7 @@ def change_password() -> Response:
         return account_page(str(error))
     revoke = "revoke" in request.form
     revoked = services().change_own_password(user.id, passwords.hash(new_password), revoke=revoke)
-    structlog.get_logger().info("user.password_changed", user=user.id)
+    structlog.get_logger().info("user.password_changed")
     response = redirect(url_for("accounts.show", done="password"), HTTPStatus.SEE_OTHER)
     sign_in(response, user, with_code=session is not None and session.with_code)
     report_revoked(response, revoked)
@@ -204,7 +204,7 @@ def finish_sign_in(user: User, method: str, *, with_code: bool = False) -> Respo
     """
     response = redirect(return_url() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
     sign_in(response, user, with_code=with_code, method=method)
-    structlog.get_logger().info("login.succeeded", user=user.id)
+    structlog.get_logger().info("login.succeeded")
     return response
 
 

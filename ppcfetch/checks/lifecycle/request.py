@@ -145,12 +145,11 @@ def request_check(request: CheckRequest, *, checks: Checks, publisher: Publisher
     DatabaseUnavailable when nothing is known to be stored.
     """
     result = checks.request(request)
-    log = structlog.get_logger().bind(
-        fetch=result.check.id, domain=str(request.domain), reason=str(request.reason)
-    )
+    # The site's page about privacy promises that its log names neither the domain nor the user.
+    log = structlog.get_logger().bind(fetch=result.check.id, reason=str(request.reason))
     if result.joined:
-        log.info("fetch.joined", asked_by=request.asked_by)
+        log.info("fetch.joined")
     else:
-        log.info("fetch.requested", asked_by=request.asked_by)
+        log.info("fetch.requested")
     publish_committed(publisher, result.jobs)
     return result
