@@ -14,6 +14,7 @@ from sqlalchemy import Connection, Engine, Row
 from ppcfetch.brand_alerts.findings import FINDINGS, UNCLEARED_SQL
 from ppcfetch.brand_alerts.matching import brand_word_parts, domain_has_word, has_brand_word
 from ppcfetch.checks.billing.user_limits import checks_left
+from ppcfetch.checks.lifecycle.postgres.forgotten import is_forgotten_sql, lock_against_forgetting
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import InvalidDomain
@@ -69,6 +70,12 @@ def _spelled_out(word: str) -> str:
 
 def plan_checks(connection: Connection, alert_id: int) -> None:
     """Choose which of an alert's suspects are checked, and how often. Needs the alert's lock."""
+    # `ppcfetch forget` already refuses the suspects that are being checked.
+    unchecked_suspects = t"""
+        SELECT target FROM brand_findings WHERE alert_id = {alert_id} AND check_every IS NULL
+    """
+    lock_against_forgetting(connection, run_sql(connection, unchecked_suspects).scalars().all())
+
     # A cleared domain without a review of its own was cleared only through its advertisers. It is
     # still checked, because a new advertiser would make it a suspect again.
     is_cleared_by_advertisers = t"""target IN (
@@ -95,6 +102,7 @@ def plan_checks(connection: Connection, alert_id: int) -> None:
         WHERE alert_id = {alert_id}
             AND (NOT is_cleared OR {is_cleared_by_advertisers})
             AND (is_confirmed OR {is_known_to_be_large} IS NOT true)
+            AND NOT {is_forgotten_sql(t"finding.target")}
         ORDER BY
             is_confirmed DESC,  -- Confirmed suspects come first,
             is_cleared, is_empty,  -- and cleared or empty ones last.

@@ -26,6 +26,7 @@ from ppcfetch.checks.lifecycle.postgres.checks import (
     find_check,
     total_of,
 )
+from ppcfetch.checks.lifecycle.postgres.forgotten import is_forgotten_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
@@ -43,7 +44,13 @@ def read_progress(connection: Connection, domain: DomainName, lease: timedelta) 
     if domain.advertiser_id:
         advertiser = read_profiles(connection, [domain.name]).get(domain.name)
     if row.domain is None:
-        return DomainPage(domain, row.now, is_looked_up=False, advertiser=advertiser)
+        return DomainPage(
+            domain,
+            row.now,
+            is_looked_up=False,
+            is_forgotten=row.is_forgotten,
+            advertiser=advertiser,
+        )
 
     checks = _read_latest_checks(connection, domain, row.now)
     complete = {check.id: check for check in checks}.get(row.complete_check_id)
@@ -105,6 +112,7 @@ def _read_domain_row(connection: Connection, domain: DomainName) -> Row[Any]:
             concat({REVISION_SQL}, (SELECT sum(hashtextextended(domain, 0)) FROM unlisted_domains))
                 AS revision,
             EXISTS (SELECT FROM unlisted_domains WHERE domain = {domain.name}) AS is_unlisted,
+            {is_forgotten_sql(t"{domain.name}")} AS is_forgotten,
             -- The pool of workers that downloads the previews (ads' texts and pictures), if any.
             (SELECT pool FROM pending_jobs WHERE kind = 'previews' LIMIT 1) AS previews_pool,
             -- Whether a user waits for a job that looks up where the ads ran.

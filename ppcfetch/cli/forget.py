@@ -85,6 +85,7 @@ def _describe_preview(domain: DomainName, preview: ForgettingPreview) -> list[st
             "It was once on a list. That list's new reports will no longer recognise its"
             " advertisers, and may name one that also advertises another domain in the report."
         )
-    sentences.append("The audit log and the records of spending stay.")
+    sentences.append("The audit log, the records of spending and the logs of the workers stay.")
+    sentences.append("It comes back if somebody requests a check, but not if they open its page.")
     sentences.append("Backups keep the domain, so forget it again after a restore.")
     return sentences

@@ -17,6 +17,7 @@ from typing import Any, TypedDict, Unpack
 
 from sqlalchemy import Connection, Engine, Row, exc
 
+from ppcfetch.checks.lifecycle.postgres.forgotten import lock_against_forgetting
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.followed import editable_lists_sql, list_domains_sql, visible_lists_sql
@@ -556,6 +557,7 @@ def _add_domains(
 ) -> int:
     names = [domain.name for domain in (*clients, *rivals)]
     rival_names = [rival.name for rival in rivals]
+    lock_against_forgetting(connection, names)
     insert = t"""
         INSERT INTO list_domains (list_id, domain, is_rival)
         SELECT {list_id}, domain, domain IN (SELECT unnest(CAST({rival_names} AS text[])))

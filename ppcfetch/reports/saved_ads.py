@@ -13,8 +13,9 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.catalogue.pages.ad import AdPage
+from ppcfetch.checks.lifecycle.postgres.forgotten import lock_against_forgetting
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.errors import NotAllowedNow
+from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.followed import editable_lists_sql, visible_list_entries_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
@@ -97,6 +98,9 @@ class SavedAds:
             if existing.ads >= MAX_SAVED:
                 sentence = _("That list already has {} saved ads. Remove one first.")
                 raise NotAllowedNow(sentence.format(MAX_SAVED))
+            stored_domains = lock_against_forgetting(connection, _domains_of(ad))
+            if not stored_domains:
+                raise NotFound(_("This ad is not stored here."))
             advertiser_id, creative_id = ad.newest.ad.advertiser_id, ad.newest.ad.creative_id
             # The archive may list one ad under several domains. Prefer a domain that is in the
             # list.
@@ -107,6 +111,7 @@ class SavedAds:
                     AS seen (domain, place)
                 LEFT JOIN ({visible_list_entries_sql(user_id)}) listed
                     ON listed.list_id = {list_id} AND listed.domain = seen.domain
+                WHERE seen.domain = ANY(CAST({stored_domains} AS text[]))
                 ORDER BY listed.domain IS NULL, place LIMIT 1
             """
             run_sql(connection, query)

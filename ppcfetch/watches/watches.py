@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 from sqlalchemy import Connection, Engine
 
 from ppcfetch.checks.lifecycle.check import CheckDepth
+from ppcfetch.checks.lifecycle.postgres.forgotten import lock_against_forgetting
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import WANTED_DOMAINS_SQL, WATCHED_SQL
@@ -72,6 +73,7 @@ class Watches:
         """
         with translate_db_errors(), self._writing.begin() as connection:
             lock_user_limits(connection, user_id)
+            lock_against_forgetting(connection, [domain.name])
             added = run_sql(connection, insert).rowcount
             if not added and not _has_watch(connection, user_id, domain):
                 sentence = _("You already watch {} domains, the maximum.")

@@ -30,6 +30,10 @@ class AlreadyFresh(NotAllowedNow):
     """The domain was checked recently."""
 
 
+class NeedsExplicitRequest(NotAllowedNow):
+    """A visit may not start a check of this domain, because an operator has forgotten it."""
+
+
 class TooManyActive(NotAllowedNow):
     """The user has reached the limit of concurrent checks."""
 

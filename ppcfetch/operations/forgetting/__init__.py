@@ -8,4 +8,6 @@ way.
 - `preview` tells the operator what would go and what would stay.
 - `tables` lists the rows that simply go, and says what to do about a new table with a domain.
 - `deletion` deletes the rows, in one transaction.
+
+`checks.lifecycle.postgres.forgotten` keeps visits and brand alerts from bringing the domain back.
 """

@@ -18,6 +18,7 @@ from sqlalchemy import Connection, Engine, exc
 
 from ppcfetch.ad_content.window import lock_advertisers
 from ppcfetch.brand_alerts.ads import update_findings_after_deletion
+from ppcfetch.checks.lifecycle.postgres.forgotten import AUDIT_TARGET_PREFIX
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow
 from ppcfetch.infrastructure.audit import OperatorAction
@@ -63,7 +64,7 @@ def forget_domain(
                     f"other work keeps {domain.unicode} locked, so nothing was deleted; try again"
                 )
             time.sleep(_RETRY_DELAY_SECONDS)
-        action.record(connection, f"domain {domain.name}")
+        action.record(connection, AUDIT_TARGET_PREFIX + domain.name)
 
     # This locks a whole table, so it has a short transaction of its own. If the command is killed
     # before it, the workers' maintenance deletes these advertisers.
@@ -100,7 +101,13 @@ def _delete_rest(connection: Connection, domain: DomainName, deleted_ads: int) -
     name = domain.name
     require_unneeded(connection, domain)  # A check that has begun meanwhile would hold the locks.
 
-    # This lock keeps new checks out. One may have come and gone while the ads were being deleted.
+    # A domain that is not stored gets a row too, so that a first check has something to wait for.
+    add_domain = t"""
+    INSERT INTO domains (domain, title) VALUES ({name}, {domain.title}) ON CONFLICT DO NOTHING
+    """
+    run_sql(connection, add_domain)
+    # This lock keeps new checks out, and whatever calls `lock_against_forgetting`. A check may have
+    # come and gone while the ads were being deleted.
     counted_ads = t"SELECT ads FROM domains WHERE domain = {name} FOR UPDATE"
     if run_sql(connection, counted_ads).scalar() != deleted_ads:
         _delete_ads(connection, name)
@@ -170,7 +177,7 @@ def _delete_content(connection: Connection, domain: str, advertiser_ids: list[st
 
 def _remove_from_users_records(connection: Connection, domain: str) -> None:
     """Take a domain out of the rows that users still need for other domains."""
-    # A user's review stays. Without it, the alert would find the domain again and look it up.
+    # A user's review stays. Without it, the alert would report the domain again.
     findings = t"""
     DELETE FROM brand_findings WHERE target = {domain} AND review IS NULL AND check_every IS NULL
     """

@@ -1,9 +1,11 @@
 """Find out who still needs a domain that an operator wants to forget.
 
 Each *obstacle* is one sentence for the operator, such as "ann@agency.example watches it". It names
-the user who can remove the obstacle, but never a private list, whose name may be a client's.
+the user who can remove the obstacle, but never a private list, whose name may be a client's. A
+disabled user cannot sign in to do that, so the sentence then ends with a command for the operator.
 """
 
+import shlex
 from typing import Any
 
 from sqlalchemy import Connection, Row
@@ -18,6 +20,7 @@ from ppcfetch.infrastructure.database.sql import run_sql
 _USER_SQL = t"""
 users.email || CASE WHEN users.disabled_at IS NULL THEN '' ELSE ' (disabled)' END
 """
+_DISABLED_EMAIL_SQL = t"CASE WHEN users.disabled_at IS NOT NULL THEN users.email END"
 
 
 def require_unneeded(connection: Connection, domain: DomainName) -> None:
@@ -38,26 +41,31 @@ def require_unneeded(connection: Connection, domain: DomainName) -> None:
 
 def _describe_lists(connection: Connection, domain: str) -> list[str]:
     lists = t"""
-    SELECT lists.name, lists.is_private, {_USER_SQL} AS owner
+    SELECT lists.name, lists.is_private, {_USER_SQL} AS owner,
+        {_DISABLED_EMAIL_SQL} AS disabled_email
     FROM ({ALL_LISTS_SQL}) lists JOIN users ON users.id = lists.user_id
     WHERE EXISTS ({list_entry_sql(t"lists.id", t"{domain}")})
     ORDER BY lists.id
     """
-    return [f"It is on {_describe_list(row)}." for row in run_sql(connection, lists)]
+    rows = run_sql(connection, lists)
+    return [_with_remedy(f"It is on {_describe_list(row)}.", row.disabled_email) for row in rows]
 
 
 def _describe_watches(connection: Connection, domain: str) -> list[str]:
     watchers = t"""
-    SELECT {_USER_SQL} FROM ({ALL_WATCHES_SQL}) watched JOIN users ON users.id = watched.user_id
+    SELECT {_USER_SQL} AS watcher, {_DISABLED_EMAIL_SQL} AS disabled_email
+    FROM ({ALL_WATCHES_SQL}) watched JOIN users ON users.id = watched.user_id
     WHERE watched.domain = {domain}
     ORDER BY users.email
     """
-    return [f"{watcher} watches it." for watcher in run_sql(connection, watchers).scalars()]
+    rows = run_sql(connection, watchers)
+    return [_with_remedy(f"{row.watcher} watches it.", row.disabled_email) for row in rows]
 
 
 def _describe_brand_alerts(connection: Connection, domain: str) -> list[str]:
     alerts = t"""
-    SELECT {_USER_SQL} AS owner, brand_alerts.domain = {domain} AS is_brand
+    SELECT {_USER_SQL} AS owner, brand_alerts.domain = {domain} AS is_brand,
+        {_DISABLED_EMAIL_SQL} AS disabled_email
     FROM brand_alerts JOIN users ON users.id = brand_alerts.user_id
     WHERE brand_alerts.domain = {domain} OR brand_alerts.id IN (
         SELECT alert_id FROM brand_findings WHERE target = {domain} AND check_every IS NOT NULL
@@ -67,15 +75,17 @@ def _describe_brand_alerts(connection: Connection, domain: str) -> list[str]:
     obstacles = []
     for alert in run_sql(connection, alerts):
         if alert.is_brand:
-            obstacles.append(f"{alert.owner} has a brand alert for it.")
+            sentence = f"{alert.owner} has a brand alert for it."
         else:
-            obstacles.append(f"A brand alert of {alert.owner} has found it, and keeps checking it.")
+            sentence = f"A brand alert of {alert.owner} has found it, and keeps checking it."
+        obstacles.append(_with_remedy(sentence, alert.disabled_email))
     return obstacles
 
 
 def _describe_saved_ads(connection: Connection, domain: str) -> list[str]:
     lists = t"""
-    SELECT lists.name, lists.is_private, {_USER_SQL} AS owner, count(*) AS ads
+    SELECT lists.name, lists.is_private, {_USER_SQL} AS owner, count(*) AS ads,
+        {_DISABLED_EMAIL_SQL} AS disabled_email
     FROM saved_ads
     JOIN ({ALL_LISTS_SQL}) lists ON lists.id = saved_ads.list_id
     JOIN users ON users.id = lists.user_id
@@ -86,7 +96,7 @@ def _describe_saved_ads(connection: Connection, domain: str) -> list[str]:
     obstacles = []
     for row in run_sql(connection, lists):
         saved = plural(row.ads, "{} of its ads is saved", "{} of its ads are saved")
-        obstacles.append(f"{saved} to {_describe_list(row)}.")
+        obstacles.append(_with_remedy(f"{saved} to {_describe_list(row)}.", row.disabled_email))
     return obstacles
 
 
@@ -127,7 +137,7 @@ def _describe_sent_links(connection: Connection, domain: str) -> list[str]:
     ) IS NOT false  -- It is NULL if the command has just deleted the ad.
     """
     authors = t"""
-    SELECT {_USER_SQL} AS author, count(*) AS links
+    SELECT {_USER_SQL} AS author, count(*) AS links, {_DISABLED_EMAIL_SQL} AS disabled_email
     FROM reports JOIN users ON users.id = reports.user_id
     WHERE {domain} = ANY(reports.client || reports.rivals || reports.findings)
         OR reports.findings && ARRAY({brand_users})
@@ -137,7 +147,8 @@ def _describe_sent_links(connection: Connection, domain: str) -> list[str]:
     obstacles = []
     for row in run_sql(connection, authors):
         links = plural(row.links, "{} link to a report", "{} links to reports")
-        obstacles.append(f"{row.author} has shared {links} about it.")
+        sentence = f"{row.author} has shared {links} about it."
+        obstacles.append(_with_remedy(sentence, row.disabled_email))
     return obstacles
 
 
@@ -154,6 +165,13 @@ def _describe_active_check(connection: Connection, domain: str) -> list[str]:
     if check.requester:
         subject = f"A check that {check.requester} requested"
     return [f"{subject} is in progress. To stop it: ppcfetch cancel {check.job_id}"]
+
+
+def _with_remedy(obstacle: str, disabled_email: str | None) -> str:
+    """Add the command that removes an obstacle, if the obstacle's user is disabled."""
+    if disabled_email is None:
+        return obstacle
+    return f"{obstacle} To delete that account: ppcfetch user delete {shlex.quote(disabled_email)}"
 
 
 def _describe_list(row: Row[Any]) -> str:

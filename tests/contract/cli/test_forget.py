@@ -1,6 +1,7 @@
 """`ppcfetch forget` deletes all of a domain and nothing else, unless somebody needs the domain."""
 
 import re
+import shlex
 from datetime import timedelta
 from pathlib import Path
 
@@ -117,6 +118,7 @@ def test_only_the_records_that_must_stay_name_a_forgotten_domain(commands):
     assert result.exit_code == 0, result.exception
     assert "with 2 ads, the words of 0 ads, 2 pictures" in result.stdout
     assert "Backups keep the domain" in result.stdout
+    assert "the logs of the workers stay" in result.stdout
     assert tables_naming(postgres, ASH) == {"audit", "spending", "unlisted_domains"}
     assert tables_naming(postgres, ASH_LTD) == set()
     assert values(postgres, "SELECT hash FROM pictures") == [b"shared"]
@@ -278,6 +280,36 @@ def test_a_domain_that_somebody_needs_stays(commands, statement, sentence):
     assert sentence in str(refusal)
     assert "Secret pitch" not in str(refusal)
     assert values(postgres, "SELECT domain FROM ads") == [ASH]
+
+
+@pytest.mark.parametrize(
+    "obstacle",
+    [
+        "private list",
+        "watch of a disabled user",
+        "brand alert",
+        "checked finding",
+        "saved ad",
+        "link with a finding",
+    ],
+)
+def test_the_refusal_names_a_command_that_removes_the_obstacle_of_a_disabled_user(
+    commands, obstacle
+):
+    postgres = commands.database
+    look_up(postgres, ASH, (ASH_LTD, 1))
+    add_ann(postgres)
+    postgres.run(OBSTACLES[obstacle][0], ash=ASH, oak=OAK)
+    postgres.run("UPDATE users SET disabled_at = NULL")
+    assert "user delete" not in str(commands.run("forget", ASH, "--yes").exception)
+    postgres.run("UPDATE users SET disabled_at = now(), email = 'o''hara@agency.example'")
+
+    refusal = str(commands.run("forget", ASH, "--yes").exception)
+
+    _sentence, _program, remedy = refusal.partition(": ppcfetch ")
+    assert shlex.split(remedy) == ["user", "delete", "o'hara@agency.example"]
+    assert commands.run(*shlex.split(remedy), "--yes").exit_code == 0
+    assert commands.run("forget", ASH, "--yes").exit_code == 0
 
 
 def find_brand_word(postgres, domain):

@@ -14,9 +14,11 @@ from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.brand_alerts.news import read_brand_feed
 from ppcfetch.brand_alerts.suspects import LARGE_SUSPECT_ADS, MAX_CHECKED_SUSPECTS
 from ppcfetch.checks.paging.postgres.profile_write import store_profile
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
+from ppcfetch.operations.forgetting.deletion import forget_domain
 from ppcfetch.operations.hidden_names import hide_name
 from tests.contract import pages_rig
 from tests.contract.database_rig import stop_at_ceiling
@@ -579,3 +581,20 @@ def test_a_fresh_copy_of_an_old_wording_is_not_featured_as_new(product, ada):
     cards = page.xpath("//ul[@data-keep='ads']/li")
     [new] = [card for card in cards if card.xpath(".//b[text()='New']")]
     assert (len(cards), b"CR0003" in html.tostring(new)) == (3, True)
+
+
+def test_an_alert_checks_a_forgotten_suspect_only_once_somebody_has_looked_it_up(product, ada):
+    look_alike, advertiser = "bluebird-outlet.example", id_of("Bluebird Deals")
+    for target in (look_alike, advertiser):
+        forgetting = OperatorAction("olga", AuditAction.FORGET)
+        forget_domain(product.postgres.engine, DomainName(target), forgetting)
+    ada.save()
+    product.update_alerts()
+    product.suggest(["Bluebird Deals"], [look_alike, "bluebird-sale.example"])
+    product.update_alerts()
+    ada.mark(look_alike, "other")
+
+    assert ada.due_after(1) == {BRAND, "bluebird-sale.example"}
+
+    ada.checked(look_alike)
+    assert ada.due_after(8) == {BRAND, "bluebird-sale.example", look_alike}

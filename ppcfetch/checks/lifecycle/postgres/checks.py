@@ -39,6 +39,7 @@ from ppcfetch.checks.lifecycle.check import (
 )
 from ppcfetch.checks.lifecycle.postgres.continuing import continue_check, is_recently_stopped
 from ppcfetch.checks.lifecycle.postgres.ends import cancel_check
+from ppcfetch.checks.lifecycle.postgres.forgotten import was_ever_forgotten_sql
 from ppcfetch.checks.lifecycle.postgres.promotion import (
     promote_on_request,
     promote_on_visit,
@@ -52,6 +53,7 @@ from ppcfetch.checks.lifecycle.postgres.requesters import (
 from ppcfetch.checks.lifecycle.request import (
     AlreadyFresh,
     CheckRequest,
+    NeedsExplicitRequest,
     ReadAll,
     RequestedCheck,
     Trigger,
@@ -159,12 +161,7 @@ def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[An
             return stopped, True
 
         _refuse_if_fresh_or_at_limit(connection, request)
-        insert_domain = t"""
-            INSERT INTO domains (domain, title)
-            VALUES ({request.domain.name}, {request.domain.title})
-            ON CONFLICT (domain) DO NOTHING
-        """
-        run_sql(connection, insert_domain)
+        _add_domain(connection, request)
         created = _create_check(connection, request)
         if created is not None:
             return created, False
@@ -306,6 +303,21 @@ def _refuse_if_fresh_or_at_limit(connection: Connection, request: CheckRequest) 
     refusal = limit_reached(connection, request.asked_by, limits.at_once, limits.pages_per_day)
     if refusal:
         raise refusal
+
+
+def _add_domain(connection: Connection, request: CheckRequest) -> None:
+    """Add the domain if it is not stored. Raises: NeedsExplicitRequest."""
+    name = request.domain.name
+    insert_domain = t"""
+        INSERT INTO domains (domain, title) VALUES ({name}, {request.domain.title})
+        ON CONFLICT (domain) DO NOTHING
+    """
+    is_added = run_sql(connection, insert_domain).rowcount > 0
+    # This test comes second, because the insert may have waited for `ppcfetch forget` to end.
+    if is_added and request.trigger is Trigger.VISIT:
+        was_forgotten = run_sql(connection, t"SELECT {was_ever_forgotten_sql(t'{name}')}").scalar()
+        if was_forgotten:
+            raise NeedsExplicitRequest(_("Press “Check now” to check {}.").format(request.domain))
 
 
 def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | None:
