@@ -15,13 +15,13 @@ from io import BytesIO
 from pathlib import Path
 
 from babel import Locale
-from babel.dates import format_date, format_datetime, format_timedelta
+from babel.dates import format_date, format_datetime, format_interval, format_timedelta
 from babel.messages.mofile import write_mo
 from babel.messages.pofile import read_po
 from babel.numbers import format_decimal
 from babel.support import Translations
 
-from ppcfetch.days import RECORDS_BEGIN, archive_day
+from ppcfetch.days import RECORDS_BEGIN, RollingPeriod, archive_day
 
 CATALOGUE = Path(__file__).parent / "locale/en/LC_MESSAGES/messages.po"
 LOCALE = Locale("en", "GB")
@@ -123,6 +123,14 @@ def days_in_words(first: date, last: date, today: date) -> str:
     if (last - first).days == 1:
         return _("on {} and {}").format(start, end)
     return _("between {} and {}").format(start, end)
+
+
+def name_days(first: date, last: date) -> str:
+    """Format days as "December 2026" if they are a whole month, or else as "3 – 17 Dec 2026"."""
+    is_whole_month = (first, last) == RollingPeriod.LAST_MONTH.days_on(last + timedelta(days=1))
+    if is_whole_month:
+        return str(format_date(first, "MMMM y", locale=LOCALE))
+    return str(format_interval(first, last, "yMMMd", locale=LOCALE))
 
 
 def shown_day(when: datetime | None) -> str:

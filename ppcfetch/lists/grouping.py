@@ -10,17 +10,25 @@ from ppcfetch.followed import editable_lists_sql, visible_lists_sql
 from ppcfetch.infrastructure.database.sql import run_sql
 
 
-def read_checked_lists(connection: Connection, user_id: int, count: int) -> Sequence[Row[Any]]:
-    """Return up to `count` lists that a user or their team watches or schedules, sorted by name."""
+def checked_lists_sql(user_id: int) -> Template:
+    """Return a query of the lists that a user or their team watches or schedules."""
     # When a team watches a list, the watch is stored under the list's owner.
-    query = t"""
-        SELECT id, name, (SELECT count(*) FROM list_domains WHERE list_id = seen.id) AS domains
+    return t"""
+        SELECT id, name
         FROM ({visible_lists_sql(user_id)}) seen
         WHERE id IN (SELECT list_id FROM list_watches WHERE user_id = {user_id})
             OR id IN (SELECT id FROM ({editable_lists_sql(user_id)}) edited) AND (
                 refresh_every IS NOT NULL
                 OR (id, user_id) IN (SELECT list_id, user_id FROM list_watches)
             )
+    """
+
+
+def read_checked_lists(connection: Connection, user_id: int, count: int) -> Sequence[Row[Any]]:
+    """Return up to `count` lists that a user or their team watches or schedules, sorted by name."""
+    query = t"""
+        SELECT id, name, (SELECT count(*) FROM list_domains WHERE list_id = checked.id) AS domains
+        FROM ({checked_lists_sql(user_id)}) checked
         ORDER BY name, id LIMIT {count}
     """
     return run_sql(connection, query, plan_once=True).all()

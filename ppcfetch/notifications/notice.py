@@ -8,6 +8,7 @@ A weekly e-mail has these parts, from top to bottom:
     Rivals                              a `NoticeSection` for one of the user's lists, with
       Elm cut a price from $80 to $60     a `NoticeEntry` for each piece of news
       New ads: Ash +3; Fir +1             a `SharedRow` for routine news
+    Oak  10 – 16 May 2027               a `ReportsRow`
     44  Oak                             a `RunningAdsRow`
     Not checked since 3 May: Yew.       one of the `notes`
 
@@ -133,6 +134,15 @@ class RunningAdsRow:
 
 
 @dataclass(frozen=True, slots=True)
+class ReportsRow:
+    """One client in the weekly e-mail, with a link to the form of each report that is due."""
+
+    client: str
+    list_name: str
+    links: tuple[NoticeLink, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class Notice:
     """The content of one notification, independent of the output format."""
 
@@ -155,6 +165,10 @@ class Notice:
     heading: str = ""
     rows: tuple[NoticeRow, ...] = ()
     """Shown under `heading`. Only notices of older releases have rows instead of `sections`."""
+    reports: tuple[ReportsRow, ...] = ()
+    """Only the weekly e-mail has any."""
+    more_reports: NoticeLink | None = None
+    """Leads to the clients that did not fit into `reports`."""
     running: tuple[RunningAdsRow, ...] = ()
     """The domains with the most running ads. Only the weekly e-mail has any."""
     more_running: str = ""

@@ -23,6 +23,7 @@ from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.news.grouping.ranking import is_routine, is_update
 from ppcfetch.notifications.coverage import SubscriptionCoverage, read_coverage
 from ppcfetch.notifications.draft import Draft, read_draft
+from ppcfetch.notifications.due_reports import with_due_reports
 from ppcfetch.notifications.due_rule import REMIND_EVERY
 from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.news_notice import write_news_notice
@@ -121,7 +122,7 @@ def _describe_outages(draft: Draft) -> Sequence[str]:
 
 
 def _with_closing(draft: Draft, notice: Notice) -> Notice:
-    """Add the last notes, the link to the inbox, the footer and the weekly table of running ads."""
+    """Add the last notes, the link to the inbox, the footer and the weekly e-mail's tables."""
     subscription = draft.subscription
     is_weekly = subscription.choice.frequency is Frequency.WEEKLY
     is_weekly_mail = is_weekly and subscription.channel is Channel.MAIL
@@ -141,6 +142,7 @@ def _with_closing(draft: Draft, notice: Notice) -> Notice:
     )
     if not is_weekly_mail:
         return notice
+    notice = with_due_reports(draft, notice)
     return with_running_ads(
         draft.connection, notice, subscription.id, archive_day(draft.period.now)
     )

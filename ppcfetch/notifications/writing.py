@@ -62,6 +62,7 @@ def write_text(notice: Notice, urls: NoticeUrls) -> str:
             underline = "=" * min(len(heading), WIDTH)
             paragraphs.append(f"\n{heading}\n{underline}")
         paragraphs.append("\n".join(_line_as_text(line) for line in lines))
+    paragraphs += _reports_as_paragraphs(notice, urls)
     paragraphs += _running_ads_as_paragraphs(notice)
     paragraphs.append(_links_as_text(_closing_links(notice), urls))
     paragraphs += [_wrap(note) for note in notice.notes]
@@ -136,6 +137,19 @@ def _wrap(text: str, width: int = WIDTH) -> str:
 def _line_as_text(line: chat.RankedLine) -> str:
     wrapped = fill(line.text, WIDTH, subsequent_indent=_INDENT, **_WRAP_OPTIONS)
     return wrapped + _quote_block(line.evidence)
+
+
+def _reports_as_paragraphs(notice: Notice, urls: NoticeUrls) -> list[str]:
+    if not notice.reports:
+        return []
+    title = _("Client reports to read and send")
+    paragraphs = [f"\n{title}\n{'=' * len(title)}"]
+    for row in notice.reports:
+        client = _wrap(f"{row.client} ({row.list_name})")
+        paragraphs.append(f"{client}\n{_links_as_text(row.links, urls)}")
+    if notice.more_reports:
+        paragraphs.append(_links_as_text([notice.more_reports], urls))
+    return paragraphs
 
 
 def _running_ads_as_paragraphs(notice: Notice) -> list[str]:

@@ -14,6 +14,7 @@ holds the details of one of those, and `moves` has the kinds of the copy changes
 import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import date
 from hashlib import sha256
 from typing import Any
 
@@ -23,7 +24,7 @@ from sqlalchemy import Connection, Engine, Row
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.followed import visible_list_entries_sql, visible_lists_sql
+from ppcfetch.followed import editable_lists_sql, visible_list_entries_sql, visible_lists_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -180,6 +181,32 @@ class ReportLinks:
         """
         with translate_db_errors(), self._engine.begin() as connection:
             return bool(run_sql(connection, query).rowcount)
+
+
+def read_linked_reports(
+    connection: Connection, user_id: int, list_ids: list[int], last_days: list[date]
+) -> Mapping[tuple[int, DomainName | None, date, date], bool]:
+    """Find the reports that end on one of `last_days` and already have a secret link.
+
+    Map each (list ID, client, first day, last day) to whether the user has created such a link.
+    Somebody else's link counts only if both users may edit the list.
+    """
+    query = t"""
+        SELECT list_id, client, first_day, last_day, bool_or(user_id = {user_id}) AS is_own
+        FROM reports
+        JOIN users author ON author.id = reports.user_id AND author.disabled_at IS NULL
+        WHERE list_id = ANY(CAST({list_ids} AS bigint[]))
+            AND last_day = ANY(CAST({last_days} AS date[]))
+            AND (user_id = {user_id} OR (
+                list_id IN (SELECT id FROM ({editable_lists_sql(user_id)}) of_user)
+                AND list_id IN (SELECT id FROM ({editable_lists_sql(t"author.id")}) of_author)
+            ))
+        GROUP BY list_id, client, first_day, last_day
+    """
+    return {
+        (row.list_id, DomainName(row.client), row.first_day, row.last_day): row.is_own
+        for row in run_sql(connection, query)
+    }
 
 
 def _insert_link(connection: Connection, options: ReportOptions) -> int | None:

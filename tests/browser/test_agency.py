@@ -116,7 +116,7 @@ def link_last_month(reader, name):
     for mention in reader.page.locator("#mentions [type=checkbox]").all():
         mention.check()
     reader.press("Create secret link")
-    return reader.page.locator(".hist a").get_attribute("href")
+    return reader.page.locator(".hist p a").get_attribute("href")
 
 
 def test_a_month_of_changes_is_in_the_inbox_the_mails_and_the_reports(window, market, box):

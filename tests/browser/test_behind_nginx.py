@@ -84,7 +84,7 @@ def test_a_person_signs_in_sees_a_domain_fill_and_shares_a_report(window, deploy
     page.locator("main button.main").click()
     for name in ("Client report", "Create secret link"):
         page.get_by_text(name, exact=True).click()
-    client.goto(link := page.locator(".hist a").get_attribute("href"))
+    client.goto(link := page.locator(".hist p a").get_attribute("href"))
 
     expect(client.get_by_role("heading", level=1)).to_contain_text(DOMAIN)
     assert link.startswith(f"{site}/reports/")

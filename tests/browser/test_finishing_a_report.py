@@ -86,7 +86,7 @@ def test_the_form_the_paper_and_the_link_say_the_same(open_form, window, has_scr
         printed, paper = page.locator(".sheet").text_content(), on_paper(page)
         page.get_by_text("Back to the form").click()
     page.get_by_role("button", name="Create secret link").click()
-    client.goto(page.locator(".hist a").get_attribute("href"))
+    client.goto(page.locator(".hist p a").get_attribute("href"))
 
     for one in (page, client):
         assert one.locator(".sheet").evaluate(_WORDS).split() == printed.split()
@@ -128,7 +128,7 @@ def test_a_link_that_is_asked_for_while_typing_has_no_row_that_was_not_read(open
 
     expect(page.get_by_role("alert")).to_contain_text("The report has changed meanwhile")
     page.get_by_role("button", name="Create secret link").click()
-    page.locator(".hist a").click()
+    page.locator(".hist p a").click()
     expect(page.locator(".view")).to_contain_text("Hold prices")
 
 
@@ -157,5 +157,5 @@ def test_a_slow_or_failed_update_and_a_large_logo_lose_nothing(open_form):
 
     page.get_by_label("Comment").fill("Cut prices")
     page.get_by_role("button", name="Create secret link").click()
-    page.locator(".hist a").click()
+    page.locator(".hist p a").click()
     expect(page.locator(".view")).to_contain_text("Cut prices")

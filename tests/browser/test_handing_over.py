@@ -77,7 +77,7 @@ def test_a_report_is_shared_printed_and_revoked(author, window, address):
         author.get_by_text(name, exact=True).click()
     client = window(390)
 
-    requests = receive(client, author.locator(".hist a").get_attribute("href"))
+    requests = receive(client, author.locator(".hist p a").get_attribute("href"))
 
     assert not any(request.headers.get("referer") for request in requests)
     expect(client.locator("#examples")).to_contain_text("Worth copying")

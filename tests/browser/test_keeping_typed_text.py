@@ -283,7 +283,7 @@ def test_each_line_of_a_comment_has_its_own_direction(open_form, window):
     comment(page).fill("\n".join(lines))
     press(page, "Create secret link")
 
-    client.goto(page.locator(".hist a").get_attribute("href"))
+    client.goto(page.locator(".hist p a").get_attribute("href"))
 
     assert client.locator(".view p").text_content() == "\n".join(lines)
     shown = client.locator(".view p > *").evaluate_all(

@@ -156,7 +156,8 @@ def open_the_demo(reader, address):
     reader.see("New since")
     expect(reader.page.get_by_text("Earlier news")).to_be_visible()
     reader.met.add("Earlier news")
-    reader.press("Client report")
+    reader.press("Last week’s report")
+    reader.press("Last 30 days")
     reader.see("and its rivals")
     reader.press("Inbox")
 
@@ -257,4 +258,4 @@ def report_to_a_client(reader):
     reader.picture("report", reader.see("and its rivals"), 960)
     reader.press("Create secret link")
     reader.see("Revoke", "button")
-    return page.locator(".hist a").get_attribute("href")
+    return page.locator(".hist p a").get_attribute("href")

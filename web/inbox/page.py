@@ -35,6 +35,7 @@ from ppcfetch.watches.paused import read_paused
 from ppcfetch.watches.visits import Visit
 from ppcfetch.watches.watch_list import read_look_ups, read_news_start
 from web.http.visitor import is_guest, require_user, services, site
+from web.inbox.due_reports import read_due_section
 from web.inbox.menu import count_pending_reviews
 from web.inbox.messages import problem_of
 from web.inbox.news_section import (
@@ -106,6 +107,8 @@ def show() -> str:
             partly_read=followed.partly_read,
             explained=_explained_domains(awaiting_agreement, overdue),
         )
+    lists_with_news = {news_list.list_id for news_list in news.lists}
+    due = read_due_section(selection.list_id or None, lists_with_news)
     paused = []
     if is_guest():
         paused = [DomainName(name) for name in read(read_paused, user_id)]
@@ -129,6 +132,7 @@ def show() -> str:
         overdue=overdue,
         paused=paused,
         busiest=busiest,
+        due=due,
         news=news,
         selection=selection,
         chosen_list=chosen_list,

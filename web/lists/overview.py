@@ -10,7 +10,6 @@ A panel shows a domain's *facts*: the figures and the chart of its running ads.
 from collections.abc import Mapping, Sequence
 from functools import partial
 
-from babel.dates import format_date, format_interval
 from flask import request, url_for
 
 from ppcfetch.catalogue.titles import read_brand_names
@@ -18,7 +17,7 @@ from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.days import archive_today, zone_named
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
-from ppcfetch.formatting import LOCALE, _, with_one_full_stop
+from ppcfetch.formatting import _, name_days, with_one_full_stop
 from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.news.queries.history import describe_wording_limit
 from ppcfetch.news.sentences.copy_changes import change_sentence
@@ -83,8 +82,8 @@ def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Ma
         "overview": overview,
         "opening": _opening_sentence(overview),
         # The period, and the links to other periods.
-        "period_name": name_period(period),
-        "charted_name": name_period(period.charted),
+        "period_name": name_days(period.first, period.last),
+        "charted_name": name_days(period.charted.first, period.last),
         "period_problem": period_problem,
         "early_end": early_end,
         "periods": named_periods(today),
@@ -108,14 +107,6 @@ def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Ma
         **_panels_context(overview),
     }
     return overview, context
-
-
-def name_period(period: ReportPeriod) -> str:
-    """Format a period as "December 2026" if it is a whole month, or else as "3 – 17 Dec 2026"."""
-    is_whole_month = period == ReportPeriod.month_before(period.after)  # `after` is the next day.
-    if is_whole_month:
-        return str(format_date(period.first, "MMMM y", locale=LOCALE))
-    return str(format_interval(period.first, period.last, "yMMMd", locale=LOCALE))
 
 
 def _panels_context(overview: ListOverview) -> Mapping[str, object]:

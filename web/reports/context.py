@@ -19,14 +19,13 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import AD_KIND_LABELS
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.formatting import LOCALE, _, isolate_bidi, number, sanitise_text
+from ppcfetch.formatting import LOCALE, _, isolate_bidi, name_days, number, sanitise_text
 from ppcfetch.news_kinds import NEWS, Kind
 from ppcfetch.reports.changes import ReportRow, keys_of_offers, unconfirmed_keys
 from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.dependencies import FALL, IDLE
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.unticked import key_of_ad
-from web.lists.overview import name_period
 from web.rendering.facts import ShownFacts, axis_of_report, show_facts
 from web.rendering.uncharted import Uncharted
 from web.reports import dependencies
@@ -57,7 +56,7 @@ def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mappi
     return {
         "in_form": in_form,
         "report_title": options.title or default_title.format(names[client.name]),
-        "period_name": name_period(period),
+        "period_name": name_days(period.first, period.last),
         "names": names,
         "summary": summarise(report, facts),
         "chapters": chapters_of(report, ticked_ads, in_form=in_form),

@@ -19,6 +19,8 @@ from ppcfetch.formatting import _, day_in_words
 from ppcfetch.news.queries.history import describe_wording_limit
 from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor_report
 from ppcfetch.reports.corrections import Correction
+from ppcfetch.reports.cover_mail import write_mailto
+from ppcfetch.reports.links import ReportLink
 from ppcfetch.reports.report import ReportOptions, read_report
 from ppcfetch.reports.stored_page import show_page, store_page
 from ppcfetch.verdicts.words import VERDICT_LABELS
@@ -79,6 +81,17 @@ def read_corrections(list_id: int, user_id: int) -> Mapping[int, Sequence[tuple[
     """Return (heading, text) for each correction in a user's links, by link ID."""
     by_link = services().reports.corrections_in(list_id, user_id)
     return {link_id: _with_date_headings(corrections) for link_id, corrections in by_link.items()}
+
+
+def read_mailtos(links: Sequence[ReportLink], options: ReportOptions) -> Mapping[int, str]:
+    """Return the `mailto:` URL of the newest link to a report's client and period, by link ID."""
+    for link in links:
+        if (link.options.client, link.options.period) != (options.client, options.period):
+            continue
+        if opened := services().reports.open(link.secret):
+            address = url_for("reports.show", secret=link.secret, _external=True)
+            return {link.id: write_mailto(opened, address)}
+    return {}
 
 
 def _with_date_headings(corrections: Sequence[Correction]) -> Sequence[tuple[str, str]]:

@@ -52,7 +52,7 @@ from web.reports.saving import (
     save_changes,
     save_checkboxes,
 )
-from web.reports.secret_links import create_link, read_corrections, report_context
+from web.reports.secret_links import create_link, read_corrections, read_mailtos, report_context
 
 _SCOPE_FIELDS = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
 """These fields decide which rows and offers the form shows."""
@@ -124,8 +124,8 @@ def share(list_id: int) -> BaseResponse | tuple[str, int]:
         create_link(checkboxes.options)
     except (InvalidDomain, NotAllowedNow) as error:
         return _handle_form(list_id, request.form, str(error))
-    period = checkboxes.options.period
-    url = f"{_links_url(list_id)}&from={period.first}&to={period.last}"
+    client, period = checkboxes.options.client, checkboxes.options.period
+    url = f"{_links_url(list_id)}&client={client.name}&from={period.first}&to={period.last}"
     ready = _("The link is ready: it is the first one below.")
     return _redirect_with_note(url, f"{ready} {describe_early_end(form['to'], period)}".strip())
 
@@ -306,6 +306,7 @@ def _render_form(page: _FormPage) -> tuple[str, int]:
         "report": report,
         "links": page.links,
         "corrections": corrections,
+        "mailtos": read_mailtos(page.links, report.options) if report else {},
     }
     context.update(drafts_context(form, page.saved_form))
     if report:

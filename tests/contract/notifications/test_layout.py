@@ -96,6 +96,7 @@ def test_the_mail_is_grouped_by_list_with_the_worst_first(agency):
         ]
         for title in page.select("h2")
     }
+    assert len(lists.pop("Client reports to read and send")) == 5
     assert [[cells[0].split(",")[0] for cells in rows] for rows in lists.values()] == [
         ["A new advertiser", "Changed"],
         ["A new advertiser"],
@@ -118,7 +119,8 @@ def test_every_channel_names_lists_both_prices_and_each_advertiser_once(agency):
         assert text.startswith("[Halfmoon Boots] Somebody else, Summit Resale, has 1 new"), channel
         assert "£21 (was: Wool Socks: 3 for £27)" in text, channel
         assert f"\u2068{ARABIC}\u2069" in text, channel
-        assert [text.count(name) for name in ("Summit", "Voucher", "Tiny Teapot")] == [1, 1, 1]
+        news = text.partition("Client reports to read and send")[0]
+        assert [news.count(name) for name in ("Summit", "Voucher", "Tiny Teapot")] == [1, 1, 1]
 
 
 @pytest.mark.quick
