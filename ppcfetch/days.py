@@ -20,6 +20,8 @@ ARCHIVE_LAG = timedelta(days=3)
 """The archive's reporting lag: an ad that still runs may be listed as last shown this long ago."""
 MAX_LISTING_DELAY = timedelta(days=30)
 """An ad may appear in the archive this long after its first showing, and still count as new."""
+ARCHIVE_RETENTION = timedelta(days=365)
+"""How long the archive keeps an ad after it was last shown."""
 PACIFIC = ZoneInfo("America/Los_Angeles")
 RECORDS_BEGIN = datetime(2021, 10, 25, 7, tzinfo=UTC)
 """The archive gives exactly this as the first showing of ads that are older than its records."""

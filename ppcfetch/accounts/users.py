@@ -4,14 +4,12 @@ import re
 import unicodedata
 from contextlib import suppress
 from dataclasses import dataclass, field
-from zoneinfo import ZoneInfo
 
 import idna
 from sqlalchemy import Connection, Engine
 
 from ppcfetch.accounts.passwords import INVITED, NO_PASSWORD, Passwords
 from ppcfetch.accounts.revocation import RevokedSecrets, revoke_secrets
-from ppcfetch.days import zone_named
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
@@ -86,12 +84,6 @@ class UserAccount:
     def is_unused(self) -> bool:
         """Whether the account has never had a password."""
         return self.password_hash in NO_PASSWORD
-
-
-def read_time_zone(connection: Connection, user_id: int) -> ZoneInfo:
-    """Return a user's time zone, which is UTC unless the user has chosen another."""
-    name = run_sql(connection, t"SELECT time_zone FROM users WHERE id = {user_id}").scalar()
-    return zone_named(name or "UTC")
 
 
 class Users:

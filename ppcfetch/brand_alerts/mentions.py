@@ -71,7 +71,8 @@ def read_mentions(
     """Return one mention per client and rival, in all lists that a user edits or in `list_id`.
 
     `span` selects ads by the days shown. If it limits the position or the time found, it selects
-    only news. `omit_alerted_ads` leaves out the ads that the user's brand alerts report.
+    only news. With `found_in`, it selects the phrases that were first found in that period.
+    `omit_alerted_ads` leaves out the ads that the user's brand alerts report.
     A client whose name is a common word has no mentions.
     """
     rows_in_span = _select_mentions(connection, user_id, list_id, span)
@@ -83,7 +84,7 @@ def read_mentions(
 
     # Whether a name is a common word is judged by all mentions, not just by the news.
     sample = rows_in_span
-    if _selects_only_news(span):
+    if _selects_only_news(span) or span.found_in:
         sample = _select_mentions(connection, user_id, list_id, EventFilter())
     client_names = {row.client_name for row in rows}
     common_words = {name for name in client_names if _is_common_word(name, sample)}
@@ -188,9 +189,24 @@ def _select_mentions(
 
 
 def _is_in_span_sql(span: EventFilter) -> Template:
+    was_found_in_period = t"true"
+    if period := span.found_in:
+        # A phrase that was already running when its rival joined the list is no news for an inbox.
+        # The list must still tell it once, but not again for each further ad that repeats it.
+        is_repeated = t"""EXISTS (
+            SELECT FROM mentions earlier
+            WHERE (earlier.client, earlier.rival, earlier.checksum)
+                    = (mention.client, mention.rival, mention.checksum)
+                AND earlier.found_at < {period.start}
+        )"""
+        was_found_in_period = t"""
+            mention.found_at >= {period.start} AND mention.found_at < {period.end}
+            AND (mention.is_news OR (shown.last_day >= {period.first} AND NOT {is_repeated}))
+        """
     # A limit that is not set makes its comparison NULL, which `IS NOT false` lets pass.
     return t"""
-        (mention.is_news OR NOT CAST({_selects_only_news(span)} AS boolean))
+        {was_found_in_period}
+        AND (mention.is_news OR NOT CAST({_selects_only_news(span)} AS boolean))
         AND (
             mention.position > CAST({span.after} AS bigint)
             AND mention.position <= CAST({span.until} AS bigint)

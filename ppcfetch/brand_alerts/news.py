@@ -97,9 +97,14 @@ class BrandNews:
 
 def read_brand_events(connection: Connection, user_id: int, span: EventFilter) -> list[Event]:
     """Return what a user's alerts and lists have found in a span, as one event per suspect."""
-    alert_ids = run_sql(connection, user_alerts_sql(user_id), plan_once=True).scalars()
-    alert_events = read_alert_events(connection, user_id, dict.fromkeys(alert_ids, span))
+    alert_events = read_own_alert_events(connection, user_id, span)
     return alert_events + read_mention_events(connection, user_id, span)
+
+
+def read_own_alert_events(connection: Connection, user_id: int, span: EventFilter) -> list[Event]:
+    """Return what all of a user's alerts have found in a span, as one event per suspect."""
+    alert_ids = run_sql(connection, user_alerts_sql(user_id), plan_once=True).scalars()
+    return read_alert_events(connection, user_id, dict.fromkeys(alert_ids, span))
 
 
 def read_mention_events(
@@ -217,8 +222,9 @@ def _alert_event(row: Row[Any], unique_names: Mapping[str, str]) -> Event:
     )
 
 
-def _mention_event(mention: Mention) -> Event:
-    news = BrandNews(
+def as_brand_news(mention: Mention) -> BrandNews:
+    """Return a mention as the news that pages, messages and rows describe."""
+    return BrandNews(
         domain=mention.client,
         target=DomainName(mention.advertiser_id),
         name=mention.name,
@@ -231,6 +237,9 @@ def _mention_event(mention: Mention) -> Event:
         is_first=True,
         rival=mention.rival,
     )
+
+
+def _mention_event(mention: Mention) -> Event:
     return Event(
         Kind.BRAND,
         mention.client,
@@ -239,5 +248,5 @@ def _mention_event(mention: Mention) -> Event:
         position=mention.position,
         advertiser_id=mention.advertiser_id,
         ads=mention.ads,
-        finding=news,
+        finding=as_brand_news(mention),
     )

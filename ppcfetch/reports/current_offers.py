@@ -14,22 +14,19 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
 from decimal import Decimal
-from typing import Any
 
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection
 
-from ppcfetch.ad_volume.known_until import known_until_sql, offers_known_until_sql
-from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.catalogue.titles import read_brand_names
-from ppcfetch.days import ARCHIVE_LAG, archive_day
+from ppcfetch.days import ARCHIVE_LAG, archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.queries.selection import read_tracking_began
 from ppcfetch.reports.edits import key_domain
 from ppcfetch.reports.offer_rows import CurrentOfferRow
 from ppcfetch.reports.offer_selection import OfferSelection
 from ppcfetch.reports.offers import Offer, offers_from_rows
 from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.period_knowledge import read_period_knowledge
 from ppcfetch.reports.pins import select_pinned
 from ppcfetch.reports.report import MAX_DETAILED_RIVALS, Report, ReportOptions
 from ppcfetch.text.prices.benefits import Benefit, measure_terms
@@ -85,7 +82,7 @@ class Shop:
     domain: DomainName
     name: str
     checked_on: date | None = None
-    """The day of its last complete check; None if it had none since the period began."""
+    """The day of its last complete check that speaks for the period; None if there is none."""
     tracked_since: date | None = None
     is_read: bool = False
     """Whether the words of any of its ads are known, or it has no ads."""
@@ -168,7 +165,11 @@ def read_shops_of_report(connection: Connection, report: Report) -> Sequence[Sho
             pins[pinned_row.domain, pinned_row.topic] = pin
     for row in _select_top_offers(selection, domains, options):
         rows[row.domain, row.topic] = row
-    shops = _note_third_party_offers(selection, load_shops(selection, domains, list(rows.values())))
+    known_in = options.period
+    if options.is_sent:  # A legacy link dates its offers by the latest check, as it always has.
+        known_in = ReportPeriod(options.period.first, archive_today())
+    loaded_shops = load_shops(selection, domains, list(rows.values()), known_in=known_in)
+    shops = _note_third_party_offers(selection, loaded_shops)
 
     # Apply the author's names and pins.
     names = {**options.edits.names, options.client.name: options.client_name}
@@ -234,12 +235,18 @@ def find_offers(
 
 
 def load_shops(
-    selection: OfferSelection, domains: Sequence[DomainName], rows: Sequence[CurrentOfferRow]
+    selection: OfferSelection,
+    domains: Sequence[DomainName],
+    rows: Sequence[CurrentOfferRow],
+    *,
+    known_in: ReportPeriod | None = None,
 ) -> Sequence[Shop]:
     """Return a shop for each domain, and load the ad text of its offers among `rows`."""
     confirmed_rows = [row for row in rows if not row.is_doubted]
     offers = offers_from_rows(selection, confirmed_rows, current=rows)
-    return build_shops(selection.connection, domains, selection.period, rows=rows, offers=offers)
+    return build_shops(
+        selection.connection, domains, selection.period, rows=rows, offers=offers, known_in=known_in
+    )
 
 
 def _note_third_party_offers(selection: OfferSelection, shops: Sequence[Shop]) -> list[Shop]:
@@ -254,10 +261,14 @@ def build_shops(
     *,
     rows: Iterable[CurrentOfferRow] = (),
     offers: Iterable[Offer] = (),
+    known_in: ReportPeriod | None = None,
 ) -> Sequence[Shop]:
-    """Return a shop for each domain, from `rows` and the `offers` already loaded for them."""
+    """Return a shop for each domain, from `rows` and the `offers` already loaded for them.
+
+    The shops say how far `known_in` is known, which is by default the `period` of their offers.
+    """
     names = read_brand_names(connection, domains)
-    checks = _read_checked_domains(connection, domains, period)
+    knowledge = read_period_knowledge(connection, domains, known_in or period)
     tracked_since = read_tracking_began(connection, domains)
     offers_by_topic = {(offer.domain.name, offer.topic): offer for offer in offers}
     rows_by_domain = defaultdict(list)
@@ -266,46 +277,20 @@ def build_shops(
 
     shops = []
     for domain in domains:
-        check = checks.get(domain.name)
-        if check is None:
+        known = knowledge.get(domain.name)
+        if known is None:
             shops.append(Shop(domain, names[domain.name]))
             continue
         shop = Shop(
             domain,
             names[domain.name],
-            checked_on=archive_day(check.checked_at),
+            checked_on=known.checked_on,
             tracked_since=tracked_since.get(domain.name),
-            is_read=check.is_read,
-            known_until=check.known_until,
+            is_read=known.has_words,
+            known_until=known.offers_until,
         )
         shops.append(_with_offers(shop, rows_by_domain[domain.name], offers_by_topic, period.last))
     return shops
-
-
-def _read_checked_domains(
-    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod
-) -> dict[str, Row[Any]]:
-    """Return how much is known about each domain that was checked since the period began."""
-    names = [domain.name for domain in domains]
-    select_checked_domains = t"""
-        SELECT domain, checked_at,
-            CASE
-                WHEN ads = 0 THEN {known_until_sql(t"domains.domain")}
-                ELSE {offers_known_until_sql(t"domains.domain")}
-            END AS known_until,
-            -- An empty list of offers can be trusted if the domain certainly has no ads,
-            (ads = 0 AND NOT {IS_LOWER_BOUND_SQL})
-            -- or has stored offers,
-            OR EXISTS (SELECT FROM offer_runs WHERE domain = domains.domain)
-            -- or has ad texts, none of which still waits to be searched for offers.
-            OR (
-                EXISTS (SELECT FROM ad_versions WHERE domain = domains.domain)
-                AND NOT EXISTS (SELECT FROM offer_queue WHERE domain = domains.domain)
-            ) AS is_read
-        FROM domains
-        WHERE domain = ANY(CAST({names} AS text[])) AND checked_at >= {period.start}
-    """
-    return {row.domain: row for row in run_sql(connection, select_checked_domains)}
 
 
 def _with_offers(

@@ -7,13 +7,12 @@ counts that the list's page shows, so the three cannot differ.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from sqlalchemy import Connection
 
 from ppcfetch.catalogue.extent import EXTENT_FIELDS
 from ppcfetch.days import archive_day
-from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.lists.choice import RowChoice, filter_and_sort
 from ppcfetch.lists.roles import read_roles
 from ppcfetch.lists.rows import ListedDomain, read_countries, read_list_rows
@@ -21,8 +20,9 @@ from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.reports.offer_coverage import OfferCoverage, read_offer_coverage
 from ppcfetch.reports.overview import compared_domains
 from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.period_changes import PeriodChanges, read_found_mentions, read_period_changes
 from ppcfetch.reports.period_counts import PeriodCounts, read_period_counts
-from ppcfetch.reports.period_texts import read_found_changes, read_main_offer_texts
+from ppcfetch.reports.period_texts import read_main_offer_texts
 
 RECORD_COLUMNS = (
     "domain",
@@ -73,7 +73,16 @@ class _PeriodFigures:
     counts: Mapping[str, PeriodCounts] = field(default_factory=dict)
     coverages: Mapping[str, OfferCoverage] = field(default_factory=dict)
     main_offers: Mapping[str, str] = field(default_factory=dict)
-    changes: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    changes: Mapping[str, PeriodChanges] = field(default_factory=dict)
+
+
+class ListRecord(NamedTuple):
+    """One domain of a list."""
+
+    row: ListedDomain
+    values: dict[str, Any]
+    """Its figures under the keys of `RECORD_COLUMNS`. Unknown values are None."""
+    changes: PeriodChanges | None
 
 
 def read_list_records(
@@ -83,11 +92,13 @@ def read_list_records(
     period: ReportPeriod | None,
     *,
     is_over: bool = False,
-) -> Iterator[tuple[ListedDomain, dict[str, Any]]]:
-    """Return each chosen row of a list, on any page, with its record. Unknown values are None.
+    with_mentions: bool = True,
+) -> Iterator[ListRecord]:
+    """Return the record of each chosen row of a list, on any page.
 
     The averages, the first and last count, the changes and all about offers need a `period`.
-    `is_over` says whether that has ended in the reader's time zone.
+    `is_over` says whether that has ended in the reader's time zone. Without `with_mentions`, the
+    changes leave out the rivals that name a client, which only the list's editors may see.
     """
     list_id = choice.list_id
     rows = filter_and_sort(connection, read_list_rows(connection, list_id, viewer).rows, choice)
@@ -96,38 +107,27 @@ def read_list_records(
     takedowns = {event.domain.name: event.day for event in read_takedowns(connection, domains)}
     figures = _PeriodFigures()
     if period:
-        figures = _read_period_figures(
-            connection, list_id, domains, period, viewer=viewer, is_over=is_over
+        roles = read_roles(connection, list_id)
+        mentions = read_found_mentions(connection, list_id, period, viewer) if with_mentions else ()
+        figures = _PeriodFigures(
+            period=period,
+            counts=read_period_counts(connection, domains, period, is_over=is_over),
+            coverages=read_offer_coverage(connection, compared_domains(roles), period),
+            main_offers=read_main_offer_texts(connection, roles, period, viewer),
+            changes=read_period_changes(
+                connection, roles, period, viewer, is_over=is_over, mentions=mentions
+            ),
         )
 
-    def build_record(row: ListedDomain) -> dict[str, Any]:
+    def build_record(row: ListedDomain) -> ListRecord:
         name = row.domain.name
-        return _build_record(row, countries.get(name, ()), takedowns.get(name), figures)
+        values = _build_values(row, countries.get(name, ()), takedowns.get(name), figures)
+        return ListRecord(row, values, figures.changes.get(name))
 
-    return ((row, build_record(row)) for row in rows)
-
-
-def _read_period_figures(
-    connection: Connection,
-    list_id: int,
-    domains: Sequence[DomainName],
-    period: ReportPeriod,
-    *,
-    viewer: int,
-    is_over: bool,
-) -> _PeriodFigures:
-    counts = read_period_counts(connection, domains, period, is_over=is_over)
-    roles = read_roles(connection, list_id)
-    return _PeriodFigures(
-        period=period,
-        counts=counts,
-        coverages=read_offer_coverage(connection, compared_domains(roles), period),
-        main_offers=read_main_offer_texts(connection, roles, period, viewer),
-        changes=read_found_changes(connection, roles, period, viewer, is_over=is_over),
-    )
+    return map(build_record, rows)
 
 
-def _build_record(
+def _build_values(
     row: ListedDomain,
     countries: Sequence[str],
     taken_down_on: date | None,
@@ -148,12 +148,9 @@ def _build_record(
         whose_account = row.verdict or "unknown"
 
     first_day = last_day = None
-    changes = figures.changes.get(name)
     if period:
         first_day, last_day = period.first, period.last
-        is_period_unknown = extent.known_until is None or extent.known_until < period.first
-        if is_period_unknown and not changes:
-            changes = None  # An empty list would claim that nothing changed.
+    changes = figures.changes.get(name)
 
     return {
         "domain": name,
@@ -176,7 +173,13 @@ def _build_record(
         "role": row.role,
         "taken_down_on": taken_down_on,
         "running_ads": extent.running_ads,
-        **counts._asdict(),  # The averages, and the running ads at the period's start and end.
+        "average_running_ads": counts.average_running_ads,
+        "average_running_ads_before": counts.average_running_ads_before,
+        "running_ads_at_start": counts.running_ads_at_start,
+        "is_start_minimum": counts.is_start_minimum,
+        "running_ads_at_end": counts.running_ads_at_end,
+        "is_end_minimum": counts.is_end_minimum,
+        "running_ads_remark": counts.running_ads_remark,
         **extent.fields,  # The `EXTENT_FIELDS`, which say whether checks have missed ads.
         "are_offers_compared": are_offers_compared,
         "ads_in_period": ads_in_period,
@@ -185,7 +188,7 @@ def _build_record(
         "from": first_day,
         "to": last_day,
         "main_offers": figures.main_offers.get(name),
-        "changes": changes,
+        "changes": list(changes.texts) if changes else None,
     }
 
 

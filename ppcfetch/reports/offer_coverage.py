@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from sqlalchemy import Connection
 
-from ppcfetch.ad_volume.known_until import known_until_sql, offers_known_until_sql
+from ppcfetch.ad_volume.known_until import period_known_until_sql
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import end_of
 from ppcfetch.domains.domain_name import DomainName
@@ -38,7 +38,6 @@ def read_offer_coverage(
     end = end_of(period.last)
     known = read_known_days(connection, names, period.first, period.last)
     with_unknown_days = list(known.with_unknown_days)
-    known_until = known_until_sql(t"name")
     # One row per domain, with the fields of `OfferCoverage`.
     query = t"""
         WITH read_ads AS MATERIALIZED (
@@ -59,15 +58,18 @@ def read_offer_coverage(
             GROUP BY domain
         )
         SELECT name, shown.active, coalesce(read_ads.ads, 0), (
-            name <> ALL(CAST({with_unknown_days} AS text[])) AND {known_until} >= {period.first}
+            name <> ALL(CAST({with_unknown_days} AS text[])) AND known_until >= {period.first}
             -- The words must have been read as far as the ads of the period are known.
-            AND (
-                shown.active = 0
-                OR {offers_known_until_sql(t"name")} >= least({period.last}, {known_until})
-            )
+            AND (shown.active = 0 OR all_read_on >= least({period.last}, known_until))
         ) IS true
         FROM unnest(CAST({names} AS text[])) AS name
         LEFT JOIN read_ads ON read_ads.domain = name
+        LEFT JOIN phrase_rules ON phrase_rules.domain = name
+        LEFT JOIN LATERAL (
+            SELECT {period_known_until_sql(period.first, period.last)} AS known_until
+            FROM domain_activity WHERE domain_activity.domain = name
+            OFFSET 0
+        ) period ON true
         CROSS JOIN LATERAL (
             SELECT {period.counts_sql} FROM ad_days
             WHERE domain = name AND advertiser_id = '' AND day > {period.day_before}

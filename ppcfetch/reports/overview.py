@@ -15,7 +15,7 @@ from math import ceil
 
 from sqlalchemy import Connection
 
-from ppcfetch.brand_alerts.news import read_brand_events
+from ppcfetch.brand_alerts.news import read_mention_events, read_own_alert_events
 from ppcfetch.catalogue.extent import read_extents
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -23,6 +23,7 @@ from ppcfetch.lists.roles import Roles, read_roles
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import is_minor, is_warning, split_biggest, with_clients
 from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.found_period import FoundPeriod
 from ppcfetch.news.queries.history import is_unfinished
 from ppcfetch.news.queries.ranked_news import BiggestEvents, RankedNews, read_ranked_news
 from ppcfetch.reports.active_ads import count_active_ads
@@ -233,7 +234,9 @@ def _read_news(
     """Rank the news of all the list's domains together with the viewer's brand alerts for them."""
     domains = {*roles.clients, *roles.rivals}
     span = EventFilter(first_day=period.first, last_day=period.last)
-    brand_events = read_brand_events(connection, viewer, span)
+    brand_events = read_own_alert_events(connection, viewer, span)
+    found_in = FoundPeriod.of_user(connection, viewer, period.first, period.last)
+    brand_events += read_mention_events(connection, viewer, EventFilter(found_in=found_in))
     limits = dict.fromkeys(domains, _MAX_DOMAIN_UPDATES)
     return read_ranked_news(
         connection,

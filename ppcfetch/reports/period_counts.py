@@ -11,17 +11,17 @@ from typing import NamedTuple
 from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.activity import Activity, rounded
-from ppcfetch.ad_volume.comparison import baseline_period
-from ppcfetch.ad_volume.comparison_sentences import explain_high_count
+from ppcfetch.ad_volume.comparison import baseline_period, compare_with_start
+from ppcfetch.ad_volume.comparison_sentences import explain_high_count, remark_on
 from ppcfetch.ad_volume.minimums import is_count_minimum
 from ppcfetch.ad_volume.store import read_each_activity
-from ppcfetch.days import archive_today
+from ppcfetch.days import ARCHIVE_LAG, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.reports.period import ReportPeriod
 
 
 class PeriodCounts(NamedTuple):
-    """A domain's running ads in a period, under the keys of a list's row. None means unknown."""
+    """A domain's running ads in a period. None means unknown."""
 
     average_running_ads: int | None = None
     average_running_ads_before: int | None = None
@@ -30,7 +30,9 @@ class PeriodCounts(NamedTuple):
     running_ads_at_end: int | None = None
     is_end_minimum: bool | None = None
     running_ads_remark: str | None = None
-    """Why the last count, or else the first, is unusually high: "22 replaced on 3 May"."""
+    """Why a count is unusually high or low: "22 replaced on 3 May", or "none since 3 May"."""
+    counted_on: date | None = None
+    """The day of `running_ads_at_end`."""
 
 
 def read_period_counts(
@@ -41,11 +43,15 @@ def read_period_counts(
     today = archive_today()
     counts = {}
     for domain, activity in read_each_activity(connection, domains):
-        end = min(period.last, activity.known_until or period.last)
+        # If the last days are unknown, take the last known one, but never one before the period.
+        end = max(period.first, min(period.last, activity.known_until or period.last))
         at_start, is_start_minimum = _count_on(activity, period.day_before)
         at_end, is_end_minimum = _count_on(activity, end)
         remark = ""
-        if at_end:
+        if at_end is not None and _may_have_fallen(activity, at_start, end):
+            comparison = compare_with_start(activity, period.first, end)
+            remark = str(remark_on(activity, comparison, today))
+        if at_end and not remark:
             remark = explain_high_count(activity, end, today)
         if at_start and not remark:
             remark = explain_high_count(activity, period.day_before, today)
@@ -60,8 +66,16 @@ def read_period_counts(
             running_ads_at_end=at_end,
             is_end_minimum=is_end_minimum,
             running_ads_remark=remark or None,
+            counted_on=None if at_end is None else end,
         )
     return counts
+
+
+def _may_have_fallen(activity: Activity, at_start: int | None, end: date) -> bool:
+    """Return whether the page may remark on a fall. Asking it about every domain would be slow."""
+    at_end = activity.running_on(end) or 0
+    # Ads that have just stopped still count for three days.
+    return at_end < (at_start or 0) or not at_end or not activity.running_on(end + ARCHIVE_LAG)
 
 
 def _count_on(activity: Activity, day: date) -> tuple[int | None, bool | None]:

@@ -12,13 +12,13 @@ must keep the layout that its author saw. That is why `with_changes`, `with_volu
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import datetime, timedelta
+from datetime import datetime
 from string.templatelib import Template
 
 from sqlalchemy import Connection
 
 from ppcfetch.catalogue.extent import Extent, read_extents
-from ppcfetch.days import start_of
+from ppcfetch.days import ARCHIVE_RETENTION, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import followed_domains_sql, visible_list_entries_sql
@@ -38,8 +38,6 @@ MAX_UNCHECKED_SHOWN = 20
 """A report names at most this many unchecked domains."""
 MAX_TITLE, MAX_SENDER, MAX_COMMENT = 100, 100, 2_000
 """Length limits, in characters."""
-ARCHIVE_RETENTION = timedelta(days=365)
-"""How long the archive keeps an ad after it was last shown."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,13 +23,13 @@ from string.templatelib import Template
 import msgspec
 from sqlalchemy import Connection
 
-from ppcfetch.accounts.users import read_time_zone
 from ppcfetch.days import today_in
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import editable_lists_sql, visible_list_entries_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.infrastructure.database.user_zone import read_time_zone
 from ppcfetch.reports.drafts import (
     MAX_DRAFTS,
     MAX_REPLACED,

@@ -7,7 +7,8 @@ no error.
 
 That day is the domain's `known_until`; see `ad_volume.known_until`. The days after it are
 *unknown*. Every domain has a few unknown days until its next check, so they need a warning only if
-checks have failed, or if there are more of them than the domain's schedule explains.
+checks have failed, or if there are more of them than the domain's schedule explains. A period that
+ended with too many unknown days keeps its warning when the checks recover.
 """
 
 from collections import defaultdict
@@ -21,11 +22,15 @@ from typing import Any, NamedTuple
 from babel.lists import format_list
 from sqlalchemy import Connection, Row
 
-from ppcfetch.ad_volume.known_until import KNOWN_UNTIL_SQL
+from ppcfetch.ad_volume.known_until import (
+    KNOWN_UNTIL_SQL,
+    period_known_until_sql,
+    predates_archive_sql,
+)
 from ppcfetch.ad_volume.thresholds import FORMAT_UNUSED
 from ppcfetch.catalogue.extent import REASON_SQL, Extent, PartialReason
 from ppcfetch.catalogue.titles import read_titles
-from ppcfetch.days import archive_day_sql
+from ppcfetch.days import ARCHIVE_LAG, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.formatting import LOCALE, _, day_in_words, isolate_bidi, number, plural
@@ -41,9 +46,13 @@ a schedule is allowed the same."""
 
 _FAILING = "failing"
 _LATE = "late"
+_UNREAD = "unread"
+_EXPIRED = "expired"
 _CAUSES = {
     _FAILING: _("our later attempts to read the ads in Google’s archive have failed"),
     _LATE: _("we have not read all the ads in Google’s archive since then"),
+    _UNREAD: _("we did not read all the ads in Google’s archive towards the end of this period"),
+    _EXPIRED: _("Google’s archive had dropped the ads of this period before our first check"),
     **{reason.value: Extent(reason).cause for reason in PartialReason},
 }
 _NO_COMPLETE_CHECK = _CAUSES[PartialReason.UNFINISHED]
@@ -58,8 +67,13 @@ class NewsWarning:
     has_unknown_days: bool
     """False if the days are known, but lack the older ads with which they must be compared."""
     domains: Mapping[str, date | None]
-    """Each domain's `known_until`, in alphabetical order."""
+    """The day until which each domain's period is known, in alphabetical order."""
     today: date
+
+    @property
+    def is_final(self) -> bool:
+        """Whether the period is past, and no later check can tell what is missing from it."""
+        return self.cause in {_CAUSES[_UNREAD], _CAUSES[_EXPIRED]}
 
     @property
     def domains_to_name(self) -> list[DomainName]:
@@ -200,7 +214,7 @@ def _read_known_days(
     today = rows[0].today
     maybe_late = []
     for row in rows:
-        if row.cause == _LATE:
+        if row.cause in {_LATE, _UNREAD}:
             maybe_late += row.domains.split()
     slack_days = _read_slack_days(connection, maybe_late)
 
@@ -209,8 +223,10 @@ def _read_known_days(
         if row.cause is None:
             continue
         names = row.domains.split()
-        if row.cause == _LATE:
+        if row.cause in {_LATE, _UNREAD} and row.known_until:
             age = (today - row.known_until).days
+            if row.cause == _UNREAD:
+                age = (last_day - row.known_until).days
             names = [name for name in names if age > slack_days.get(name, _MIN_SLACK_DAYS)]
         if names:
             kind = _WarningKind(row.known_until is not None, row.has_unknown_days, row.cause)
@@ -240,12 +256,15 @@ def _read_domain_states(
     END"""
     state_of_each_domain = t"""
         SELECT name,
-            {KNOWN_UNTIL_SQL} AS known_until,
+            period.known_until,
             {_unknown_because_sql(last_day, today)} AS unknown_because,
             {incomparable_because} AS incomparable_because
         FROM ({names_sql}) requested (name)
         LEFT JOIN domains ON domains.domain = name
         LEFT JOIN domain_activity ON domain_activity.domain = name
+        CROSS JOIN LATERAL (
+            SELECT {period_known_until_sql(first_day, last_day)} AS known_until OFFSET 0
+        ) period
         OFFSET 0  -- Makes PostgreSQL compute each column once, however often it is used.
     """
     groups = t"""
@@ -266,7 +285,7 @@ def _read_domain_states(
 def _unknown_because_sql(last_day: date, today: Template) -> Template:
     """Return SQL for why a period's last days are unknown: a key of `_CAUSES`, or null.
 
-    The caller still has to compare a domain that is `_LATE` with its schedule.
+    The caller still has to compare a domain that is `_LATE` or `_UNREAD` with its schedule.
     """
     # This cheap test spares most domains the look-up of their checks.
     may_have_failed = t"""
@@ -288,8 +307,12 @@ def _unknown_because_sql(last_day: date, today: Template) -> Template:
     return t"""CASE
         -- No check has ever completed.
         WHEN domains.checked_at IS NULL THEN {PartialReason.UNFINISHED}
-        -- The whole period is known.
-        WHEN {KNOWN_UNTIL_SQL} > {last_day} THEN NULL
+        WHEN {predates_archive_sql(last_day)} THEN {_EXPIRED:literal}
+        -- A trusted check has followed the period, so the state of later checks does not matter.
+        WHEN {KNOWN_UNTIL_SQL} > {last_day} THEN CASE
+            WHEN (period.known_until + {ARCHIVE_LAG.days:literal} >= {last_day}) IS NOT true
+            THEN {_UNREAD:literal}
+        END
         -- The last complete check may have missed running ads.
         WHEN domains.gap_after IS NOT NULL THEN {REASON_SQL}
         -- A worker counts the ads some seconds after the first check that has read them all.

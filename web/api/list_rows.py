@@ -90,12 +90,15 @@ class ListRow(WithExtent):
     )
     is_start_minimum: bool | None = Field(default=None, description="the chart says “at least”")
     running_ads_at_end: int | None = Field(
-        default=None, description="the chart's number on `to`, or on `known_until` if earlier"
+        default=None,
+        description="the chart's number on `to`, or on `known_until` if that is an earlier day of"
+        " the period; null: not known",
     )
     is_end_minimum: bool | None = Field(default=None, description="the chart says “at least”")
     running_ads_remark: str | None = Field(
         default=None,
-        description="why one of those two numbers is very high, such as “22 replaced on 3 May”",
+        description="why one of those two numbers is very high or low, such as “22 replaced on 3"
+        " May” or “none since 3 May (provisional)”",
     )
     main_offers: str | None = Field(
         default=None,
@@ -104,7 +107,8 @@ class ListRow(WithExtent):
     changes: list[str] | None = Field(
         default=None,
         description="a sentence for each update that was found in the period, whenever it"
-        f" happened; {_NEEDS_OFFERS}",
+        " happened. Without updates, it is empty if the period was read, has one sentence that says"
+        f" how far if it was read in part, and is null if it is unknown; {_NEEDS_OFFERS}",
     )
 
 
@@ -117,7 +121,9 @@ def read_api_rows(list_id: int, period: ReportPeriod | None) -> list[Any]:
     has_ended = period is not None and is_over(period)
     read, viewer = services().catalogue.read, require_user().id
     api_rows = []
-    for row, record in read(read_list_records, by_name, viewer, period, is_over=has_ended):
+    for row, record, _changes in read(
+        read_list_records, by_name, viewer, period, is_over=has_ended
+    ):
         # `record` has the file's columns. Add the fields that only the API has: `account` is the
         # `Verdict` itself, whereas the field `verdict` spells it as the file does.
         record.update(

@@ -14,8 +14,9 @@ from ppcfetch.lists.choice import RowChoice, Sort
 from ppcfetch.lists.clients import read_first_clients
 from ppcfetch.lists.rows import ListedDomain
 from ppcfetch.news.queries.selection import read_tracking_began
-from ppcfetch.reports.list_records import read_list_records
+from ppcfetch.reports.list_records import ListRecord, read_list_records
 from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.period_changes import PeriodChanges
 from ppcfetch.reports.report import MAX_COMPARED
 from ppcfetch.verdicts.words import VERDICT_LABELS
 from web.api.questions import Day, Question
@@ -99,20 +100,17 @@ def get_list(arguments: ListChoice) -> Answer:
     period = _choose_period(arguments)
     by_name = RowChoice(domain_list.id, sort=Sort.DOMAIN)
     rows = list(read(read_list_records, by_name, user_id, period, is_over=is_over(period)))
-    rows.sort(key=lambda row_and_record: row_and_record[0].is_rival)
+    rows.sort(key=lambda record: record.row.is_rival)
     listed = rows[arguments.start :][:MAX_ITEMS]
 
-    listed_names = [row.domain.name for row, _record in listed]
+    listed_names = [record.row.domain.name for record in listed]
     news_causes = read_news_causes(listed_names, period.first, period.last)
     first_check_days = read(read_tracking_began, listed_names)
     items = []
-    for row, record in listed:
-        lines = _describe_row(row, record, period, news_causes.get(row.domain.name, ""))
-        if late_start := describe_late_start(first_check_days.get(row.domain.name), period.first):
-            lines.append(
-                f"{late_start} For the changes that its ads’ dates show, call get_news with this"
-                f" list_id and since={period.first}."
-            )
+    for record in listed:
+        row = record.row
+        lines = _describe_row(record, period, news_causes.get(row.domain.name, ""))
+        lines.append(describe_late_start(first_check_days.get(row.domain.name), period.first))
         indented_lines = "".join(f"\n  {line}" for line in lines if line)
         items.append(f"- {row.domain.name} ({row.role}){indented_lines}")
 
@@ -142,10 +140,9 @@ def _choose_period(arguments: ListChoice) -> ReportPeriod:
     return ReportPeriod.week_before(today)
 
 
-def _describe_row(
-    row: ListedDomain, record: Mapping[str, Any], period: ReportPeriod, news_cause: str
-) -> list[str]:
-    """Return the lines about one domain. `record` is its row in the API."""
+def _describe_row(list_record: ListRecord, period: ReportPeriod, news_cause: str) -> list[str]:
+    """Return the lines about one domain."""
+    row, record, changes = list_record
     if row.checked_at is None and not row.extent.is_partial:
         if row.is_being_checked or row.attempted_at:
             return ["No check is complete yet, so its ads are unknown. get_domain says why."]
@@ -153,7 +150,7 @@ def _describe_row(
 
     lines = [_describe_payers(row), _describe_counts(row, record, period)]
     lines.append(describe_offers(record["main_offers"]))
-    lines += _describe_changes(record["changes"])
+    lines += _describe_changes(changes)
     if record["are_offers_compared"] is False and not news_cause:
         lines.append("Changes of its offers may be missing.")
     lines.append(describe_limits(row.extent, news_cause))
@@ -199,9 +196,12 @@ def _describe_counts(row: ListedDomain, record: Mapping[str, Any], period: Repor
     return f"{line}."
 
 
-def _describe_changes(changes: list[str] | None) -> list[str]:
-    if changes is None:
+def _describe_changes(period_changes: PeriodChanges | None) -> list[str]:
+    if period_changes is None:
         return ["Changes: unknown."]
+    if period_changes.limit:
+        return [period_changes.limit]
+    changes = period_changes.sentences
     if not changes:
         return ["Changes: none found on the days that are known."]
     lines = [f"Change: {quote(change)}" for change in changes[:_MAX_CHANGES]]

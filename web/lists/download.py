@@ -29,14 +29,19 @@ def download(list_id: int, file_format: str) -> Response:
     return domains_file(list_id, user_id, name, FileFormat(file_format))
 
 
-def domains_file(list_id: int, user_id: int, name: str, file_format: FileFormat) -> Response:
+def domains_file(
+    list_id: int, user_id: int, name: str, file_format: FileFormat, *, with_mentions: bool = True
+) -> Response:
     """Return the file of the rows that the URL selects, for a user who may see the list."""
     choice = parse_row_choice(list_id, request.args)
     today = read_local_date(user_id)
     period = parse_period_in_url(today)
     read = services().catalogue.read
-    rows = read(read_list_records, choice, user_id, period, is_over=period.is_over(today))
-    records = (_flatten(record) for _row, record in rows)
+    is_over = period.is_over(today)
+    rows = read(
+        read_list_records, choice, user_id, period, is_over=is_over, with_mentions=with_mentions
+    )
+    records = (_flatten(row.values) for row in rows)
     if file_format == FileFormat.CSV:
         return csv_file(RECORD_COLUMNS, map(_format_csv_row, records), name)
     lines = (json.dumps(record, ensure_ascii=False, default=str) for record in records)

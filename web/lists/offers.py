@@ -138,7 +138,7 @@ def describe_left_out(listed: ListOffers, *, may_name: bool = True) -> str:
             )
         )
     for warning in listed.known_days.warnings:
-        if warning.has_unknown_days and any(warning.domains.values()):
+        if warning.is_final or (warning.has_unknown_days and any(warning.domains.values())):
             reasons.append(warning.describe_all() if may_name else warning.describe_unnamed())
     return " ".join(reasons)
 

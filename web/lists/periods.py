@@ -9,10 +9,10 @@ from datetime import date
 
 from flask import request
 
-from ppcfetch.accounts.users import read_time_zone
 from ppcfetch.days import RollingPeriod, archive_today, today_in, zone_named
 from ppcfetch.errors import InvalidFilter, NotAllowedNow
 from ppcfetch.formatting import _, day
+from ppcfetch.infrastructure.database.user_zone import read_time_zone
 from ppcfetch.reports.period import ReportPeriod
 from web.http.visitor import current_user, services
 

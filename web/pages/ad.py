@@ -24,7 +24,7 @@ from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.catalogue.words import AD_KIND_LABELS, describe_first_day
-from ppcfetch.days import ACTIVE_PERIOD, archive_day, archive_today
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_RETENTION, archive_day, archive_today
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import (
     UNKNOWN,
@@ -40,7 +40,6 @@ from ppcfetch.formatting import (
 from ppcfetch.news.queries.details import read_ads_by_key
 from ppcfetch.reports.offer_steps import OfferSteps, read_steps_of_ad
 from ppcfetch.reports.period import ReportPeriod
-from ppcfetch.reports.report import ARCHIVE_RETENTION
 from web.http.requests import require_feature
 from web.http.visitor import require_user, services
 from web.pages import blueprint

@@ -22,7 +22,8 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.copy_rows import biggest_first
 from ppcfetch.news.grouping.volume_rows import NestingWindow, nesting_window
-from ppcfetch.news.queries.event_filter import PeriodRule, found_between
+from ppcfetch.news.queries.event_filter import PeriodRule
+from ppcfetch.news.queries.found_period import FoundPeriod
 from ppcfetch.news.queries.owner_advertisers import read_change_advertisers
 from ppcfetch.news.queries.selection import read_events_by_id
 from ppcfetch.news.queries.top_stories import (
@@ -56,6 +57,7 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
     extra_events: Sequence[Event] = (),
     with_low_impact: bool = False,
     rule: PeriodRule = PeriodRule.HAPPENED,
+    found_in: FoundPeriod | None = None,
 ) -> _BiggestChanges:
     """Return the owners' biggest copy changes from `first_days` to `last_day`, confirmed first.
 
@@ -65,8 +67,9 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
       are listed beneath them do not count towards `max_rows_per_domain`.
     - `with_low_impact`: include copy changes of little impact too, except small price changes.
     - `rule`: whether a change must have happened in the period, or have been found in it.
+    - `found_in`: the period in the viewer's time zone, if `rule` accepts what was found in it.
     """
-    is_in_period = _is_in_period_sql(min(first_days.values(), default=last_day), last_day, rule)
+    is_in_period = _is_in_period_sql(last_day, rule, found_in)
     change_days = _read_change_days(connection, first_days, is_in_period)
     if not change_days:
         return _BiggestChanges(list(extra_events))
@@ -112,31 +115,28 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
     return _BiggestChanges(events, unloaded_by_kind, changed_domains)
 
 
-def _is_in_period_sql(earliest_day: date, last_day: date, rule: PeriodRule) -> Template:
+def _is_in_period_sql(last_day: date, rule: PeriodRule, found_in: FoundPeriod | None) -> Template:
     """Return the condition that an event is one of a domain's copy changes in the period.
 
     The enclosing query must have a row `asked (domain, first_day)` for each domain. A change must
-    have happened since that day, or have been found since `earliest_day`, as `rule` says.
+    have happened since that day, or have been found in `found_in`, as `rule` says.
     """
     accepts_happened = rule is not PeriodRule.FOUND
-    accepts_found = rule is not PeriodRule.HAPPENED
-    found_from, found_until = found_between(earliest_day, last_day)
     # The end of a phrase is stored under a later `day`, but counts on the day of its last showing,
     # which is `away_since`.
     happened_in_period = t"""
         day BETWEEN asked.first_day AND CAST({last_day} AS date) + {ACTIVE_PERIOD.days:literal}
         AND coalesce(away_since, day) BETWEEN asked.first_day AND {last_day}
     """
-    found_in_period = t"is_news AND known_at >= {found_from} AND known_at < {found_until}"
+    found_in_period = t"false"
+    if found_in and rule is not PeriodRule.HAPPENED:
+        found_in_period = found_in.has_event_sql
     return t"""
         events.domain = asked.domain
         AND move IS NOT NULL  -- Only a copy change has this JSON.
         AND NOT is_superseded
         AND NOT is_withdrawn
-        AND (
-            ({accepts_happened} AND {happened_in_period})
-            OR ({accepts_found} AND {found_in_period})
-        )
+        AND (({accepts_happened} AND {happened_in_period}) OR {found_in_period})
     """
 
 

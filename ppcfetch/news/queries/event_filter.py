@@ -10,12 +10,13 @@ An advertiser is *unwanted* if a user has marked it as "somebody else". Its ads 
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from datetime import date, datetime, timedelta
+from datetime import date, datetime
 from enum import Enum, auto
 from string.templatelib import Template
 
-from ppcfetch.days import start_of, start_of_sql
+from ppcfetch.days import start_of_sql
 from ppcfetch.infrastructure.database.sql import join_sql
+from ppcfetch.news.queries.found_period import FoundPeriod
 from ppcfetch.news_kinds import Kind
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER, viewer_verdicts_sql
@@ -30,8 +31,9 @@ class EventFilter:
     """The last position already seen (exclusive)."""
     until: int | None = None
     known_after: datetime | None = None
-    found_in: tuple[date, date] | None = None
-    """The first and last day on which an event may have become news."""
+
+    found_in: FoundPeriod | None = None
+    """The days on which an event became news, or on which one of a first check happened."""
 
     # Limits on when an event happened.
     first_day: date | None = None
@@ -52,12 +54,7 @@ class PeriodRule(Enum):
     HAPPENED_OR_FOUND = auto()
     """Also the earlier events that became news in it, which no earlier report could have had."""
     FOUND = auto()
-    """Only the events that became news in it, so that consecutive periods have each event once."""
-
-
-def found_between(first: date, last: date) -> tuple[datetime, datetime]:
-    """Return the first moment of some days, and the first moment after them."""
-    return start_of(first), start_of(last + timedelta(days=1))
+    """Only the events that were found in it, so that consecutive periods have each event once."""
 
 
 def of_domains_sql(domains: Iterable[str]) -> Template:
@@ -80,8 +77,7 @@ def passes_filter_sql(of_domains: Template, limits: EventFilter, viewer: int | N
     if limits.known_after is not None:
         conditions.append(t"is_news AND known_at > {limits.known_after}")
     if limits.found_in is not None:
-        found_from, found_until = found_between(*limits.found_in)
-        conditions.append(t"is_news AND known_at >= {found_from} AND known_at < {found_until}")
+        conditions.append(limits.found_in.has_event_sql)
     if limits.first_day is not None:
         conditions.append(t"day >= {limits.first_day}")
     if limits.last_day is not None:

@@ -17,7 +17,6 @@ from itertools import chain, islice
 from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.volume_changes import effective_date
-from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
@@ -26,6 +25,7 @@ from ppcfetch.news.queries.biggest_changes import read_biggest_changes
 from ppcfetch.news.queries.details import with_details
 from ppcfetch.news.queries.event_filter import EventFilter, PeriodRule
 from ppcfetch.news.queries.follow_ups import with_follow_ups
+from ppcfetch.news.queries.found_period import FoundPeriod
 from ppcfetch.news.queries.selection import REPORTED_KINDS, read_events, read_volume_changes
 from ppcfetch.news.queries.volume_details import without_third_parties
 from ppcfetch.news_kinds import Kind
@@ -157,7 +157,8 @@ def _select_biggest(
     connection: Connection, request: BiggestEvents, viewer: int, extra_events: Sequence[Event]
 ) -> _Selected:
     """Select copy changes last, because those listed beneath a volume change need no rows."""
-    stored = _read_all_but_copy_changes(connection, request, viewer)
+    found_in = FoundPeriod.of_user(connection, viewer, request.first_day, request.last_day)
+    stored = _read_all_but_copy_changes(connection, request, viewer, found_in)
     # Avoid duplicates: a report passes older takedowns, which may have been found in its period.
     extra_keys = {(event.kind, event.id) for event in extra_events}
     stored = [event for event in stored if (event.kind, event.id) not in extra_keys]
@@ -178,6 +179,7 @@ def _select_biggest(
             extra_events=events,
             with_low_impact=request.with_low_impact,
             rule=request.rule,
+            found_in=found_in,
         )
         # The result has all of `events` again, with counts of the rows that belong beneath them.
         events = biggest.events
@@ -189,13 +191,12 @@ def _select_biggest(
     if not request.with_volume_changes:
         events = [replace(event, is_side_effect=False) for event in events]
     if request.rule is not PeriodRule.HAPPENED:
-        first, last = request.first_day, request.last_day
-        events = [_mark_if_found_late(event, first, last) for event in events]
+        events = [_mark_if_found_late(event, found_in) for event in events]
     return _Selected(stored, events, unloaded_rows, changed_domains)
 
 
 def _read_all_but_copy_changes(
-    connection: Connection, request: BiggestEvents, viewer: int
+    connection: Connection, request: BiggestEvents, viewer: int, found_in: FoundPeriod
 ) -> list[Event]:
     domains = list(request.max_copy_rows)
     first, last = request.first_day, request.last_day
@@ -206,32 +207,39 @@ def _read_all_but_copy_changes(
             connection, domains, span, viewer, kinds=kinds, sum_new_ads=True, with_routine_ads=False
         )
 
-    found_in_period = EventFilter(found_in=(first, last), with_copy_change=False)
+    found_in_period = EventFilter(found_in=found_in, with_copy_change=False)
     if request.rule is PeriodRule.FOUND:
         return read(found_in_period, other_kinds | VOLUME_CHANGE_KINDS)
 
     happened_in_period = EventFilter(first_day=first, last_day=last, with_copy_change=False)
     events = read(happened_in_period, other_kinds)
-    if request.rule is PeriodRule.HAPPENED_OR_FOUND:
-        found_late = replace(found_in_period, last_day=first - timedelta(days=1))
-        events += read(found_late, other_kinds)
     if request.with_volume_changes:  # These include the ones that were confirmed in the period.
         volume_changes = read_volume_changes(connection, domains, first, last, viewer=viewer)
         if not request.with_payers:
             volume_changes = without_third_parties(volume_changes)
         events += volume_changes
+    if request.rule is PeriodRule.HAPPENED_OR_FOUND:
+        # Add the volume changes too: one that was confirmed on the Pacific day before the period
+        # may have been found on the reader's first day.
+        found_late = replace(found_in_period, last_day=first - timedelta(days=1))
+        known_ids = {event.id for event in events if event.volume_change}
+        for event in read(found_late, other_kinds | VOLUME_CHANGE_KINDS):
+            if event.volume_change is None:
+                events.append(event)
+            elif event.id not in known_ids:
+                events.append(replace(event, cannot_lead=True))
     return events
 
 
-def _mark_if_found_late(event: Event, first: date, last: date) -> Event:
+def _mark_if_found_late(event: Event, period: FoundPeriod) -> Event:
     happened_on = effective_date(event.kind, event.day)
     if event.copy_change and event.away_since:
         happened_on = event.away_since
-    if happened_on >= first or event.is_backfilled:
+    if happened_on >= period.first or event.is_backfilled:
         return event
-    found_on = archive_day(event.known_at)
-    if not first <= found_on <= last:
+    if not period.start <= event.known_at < period.end:
         return event
+    found_on = event.known_at.astimezone(period.zone).date()
     if event.volume_change:
         return replace(event, found_on=found_on)
     # Other sentences may not name their day. As a report's top story, such an event would seem to

@@ -23,6 +23,7 @@ from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.steady_shop import MORNING, SHOP, SteadyShop, serve_shops, shop_ad
 from tests.contract.over_time.test_gap_words import FIRST
 from tests.contract.over_time.test_partial_readers import CLIENT, NO_CURSOR, PAGE, PANEL, Readers
+from tests.support.assistant import Assistant
 from tests.support.tiers import sample
 from tests.support.wordings import judge_now
 
@@ -67,6 +68,8 @@ class Rival:
     listed_starts: set = field(default_factory=set)
     """The first days of the ads that the archive listed at the last good check."""
     has_failed: bool = False
+    good_days: list = field(default_factory=list)
+    """The days of all good checks."""
 
     @classmethod
     def start(cls, start):
@@ -102,6 +105,7 @@ class Rival:
             listed = checker.shop.listed(checked_at)
             assert len(site.postgres.run("SELECT FROM ads")) >= len(listed)
             self.known_until = archive_day(checked_at)
+            self.good_days.append(self.known_until)
             self.listed_starts = {ad.first_day for ad in listed}
 
     def texts(self, first_day):
@@ -203,6 +207,36 @@ def assert_notifications_are_true(rival):
             assert f"This covers what Google had listed by {day}" in text, place
 
 
+def assert_past_period_is_true(rival, first_day, last_day):
+    """Assert that no place presents a period's price as current, unless a check read it then."""
+    readers, period = rival.readers, f"from={first_day}&to={last_day}"
+    read_until = max(day for day in rival.good_days if day <= last_day)
+    is_read = read_until >= max(first_day, last_day - 3 * DAY)
+    row = rival.row(f"?{period}")
+    list_id = int(readers.list.rpartition("/")[2])
+    days = {"from": str(first_day), "to": str(last_day)}
+    answer = Assistant(readers.site.site, readers.site.ada.key).ask(
+        "get_list", list_id=list_id, **days
+    )
+    offers = {
+        "row": row["main_offers"],
+        "assistant": re.search(rf"(?s)- {SHOP}.*?Main offers: ([^\n]*)", answer)[1],
+        "list": readers.text(f"{readers.list}?{period}", OFFERS),
+        "report": readers.text(f"{readers.list}/report?{period}", OFFERS),
+    }
+    for place, text in offers.items():
+        assert "£" in text, place
+        names_a_day = re.search(r"(as of|fully read until|first seen on) \d", text)
+        assert is_read or names_a_day, place
+    if is_read:
+        return
+    assert (row["are_offers_compared"], row["changes"] == []) == (False, False)
+    warning = re.compile(rf"Oak \(?since {short(read_until)}[^:]*?{WARNING}")
+    if (last_day - read_until).days > 3:
+        for page in (readers.list, f"{readers.list}/report"):
+            assert warning.search(readers.text(f"{page}?{period}")), page
+
+
 def keep_client_checked(rival):
     rival.readers.site.look_up(CLIENT)
     judge_now(rival.readers.site.worker.engine)
@@ -212,6 +246,7 @@ def keep_client_checked(rival):
 @pytest.mark.parametrize("seed", range(sample(2, soak=20)))
 def test_no_claim_reaches_beyond_the_last_good_check(start, seed):
     random, rival = Random(seed), Rival.start(start)
+    periods = []
     for _week in range(3):
         monday = rival.today + DAY
         for _step in range(3):
@@ -227,6 +262,18 @@ def test_no_claim_reaches_beyond_the_last_good_check(start, seed):
 
         assert_claims_are_true(rival, monday)
         assert_notifications_are_true(rival)
+        periods.append((monday, rival.today))
+
+    # The price is edited while nobody looks, and then the checks recover.
+    rival.price -= 10
+    rival.passes(6 * DAY)
+    periods.append((rival.today - 5 * DAY, rival.today))
+    for _check in range(2):
+        rival.passes(DAY)
+        rival.check("good")
+    keep_client_checked(rival)
+    for first_day, last_day in periods:
+        assert_past_period_is_true(rival, first_day, last_day)
 
 
 @pytest.mark.soak

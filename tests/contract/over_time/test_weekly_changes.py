@@ -6,9 +6,10 @@ import sys
 from collections import Counter
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from datetime import date, timedelta
+from datetime import UTC, date, datetime, time, timedelta
 from random import Random
 from threading import Thread
+from zoneinfo import ZoneInfo
 
 import pytest
 from werkzeug.serving import make_server
@@ -89,31 +90,40 @@ def plan_market(random):
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("seed", range(sample(2, soak=20)))
-def test_each_change_that_became_news_is_in_exactly_one_week(player, seed):
-    random = Random(seed)
+@pytest.mark.parametrize("seed", range(sample(1, soak=10)))
+@pytest.mark.parametrize("zone_name", ["Australia/Sydney", "Pacific/Honolulu"])
+def test_each_change_that_became_news_is_in_exactly_one_week(player, zone_name, seed):
+    random, zone = Random(seed), ZoneInfo(zone_name)
     shops, changes = plan_market(random)
+    player.site.run("UPDATE users SET time_zone = :zone", zone=zone_name)
     weeks = []
 
-    for today in range(36):
-        is_monday = today % 7 == 0
-        if not is_monday and random.random() < 0.6:
+    for today in range(37):
+        is_near_monday = today % 7 in {6, 0, 1}
+        if not is_near_monday and random.random() < 0.8:
             continue  # The site is switched off.
         # Now and then, a listing breaks off.
         listings = [
             shop.listing(today, 3 * (today > 0 and random.random() < 0.1)) for shop in shops
         ]
-        player.play_day(day_of(today), listings)
-        if is_monday and today:
+        # At 08:00 UTC it is still yesterday in Honolulu, and at 21:00 already tomorrow in Sydney.
+        hour = 8 if today % 7 == 0 and today else 21
+        player.play_day(day_of(today), listings, hour=hour)
+        now = datetime.combine(day_of(today), time(hour), UTC)
+        monday = 7 * (len(weeks) + 1)
+        if now.astimezone(zone).date() >= day_of(monday):
             rows = player.person.get(f"/api/v1{player.list_path}?period=last-week").json["rows"]
             assert {(row["from"], row["to"]) for row in rows} == {
-                (str(day_of(today - 7)), str(day_of(today - 1)))
+                (str(day_of(monday - 7)), str(day_of(monday - 1)))
             }
-            weeks.append(" ".join(sentence for row in rows for sentence in row["changes"]))
+            weeks.append(" ".join(sentence for row in rows for sentence in row["changes"] or ()))
 
     events = player.person.get("/api/v1/news?after=0").json["events"]
-    last_week_ends = str(day_of(35))  # Monday's own check belongs to the next table.
-    news = " ".join(event["sentence"] for event in events if event["known_at"] < last_week_ends)
+    last_week_ends = datetime.combine(day_of(35), time.min, zone)
+    news = ""
+    for event in events:
+        if datetime.fromisoformat(event["known_at"]) < last_week_ends:
+            news += event["sentence"]
     told = Counter(change for week in weeks for change in changes if change in week)
     assert told == {change: 1 for change in changes if change in news}, weeks
     assert len(told) >= len(changes) - 2, "most changes have become news"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.reports.period_texts import MAX_CHANGES
+from ppcfetch.reports.period_changes import MAX_CHANGES
 from tests.contract.ad_volume.rival import days
 from tests.contract.events.events_rig import SHOES
 from tests.contract.web import test_volume_changes

@@ -53,13 +53,13 @@ class Player:
                 yield day, self.play_day(day, latest.values(), client, is_last=day == days[-1])
                 previous = day
 
-    def play_day(self, day, listings, client=IDLE_CLIENT, *, is_last=False):
+    def play_day(self, day, listings, client=IDLE_CLIENT, *, is_last=False, hour=_CHECK_HOUR):
         """Serve the listings on a day, follow their domains, and return the day's e-mails."""
         agency, emulator = self.agency, self.agency.emulator
         mailed = len(agency.box.mails)
         for listing in listings:
             emulator.calls.archive.show_listing(listing)
-        agency.set_clock((day - MONDAY).days, _CHECK_HOUR)
+        agency.set_clock((day - MONDAY).days, hour)
         if new := {one.domain for one in listings} - self._followed:
             self._follow(new, client)
         if day.weekday() == 0 or is_last:
