@@ -17,6 +17,7 @@ SECRET_COLUMNS = (
     "key_hash",
     "secret",
     "domains_secret",
+    "client_secrets",
     "stop_token",
     "feed",
     "recovery_hashes",

@@ -1,4 +1,4 @@
-"""Change what users have set up for single domains of a list: report forms and brand alerts.
+"""Change what users have set up for single domains of a list: reports, tables and brand alerts.
 
 `Lists` calls these functions in its transaction, after it has checked that the user is an editor.
 """
@@ -24,6 +24,15 @@ def untick_in_reports(connection: Connection, list_id: int, domains: Sequence[st
             WHERE list_id = {list_id} AND rivals && CAST({domains} AS text[])
         """
         run_sql(connection, untick)
+
+
+def revoke_client_tables(connection: Connection, list_id: int, domains: Sequence[str]) -> None:
+    """Delete everybody's secret URLs of the tables for domains that are no longer clients."""
+    revoke = t"""
+        UPDATE offer_links SET client_secrets = client_secrets - CAST({domains} AS text[])
+        WHERE list_id = {list_id} AND client_secrets ?| CAST({domains} AS text[])
+    """
+    run_sql(connection, revoke)
 
 
 def attach_alerts(connection: Connection, list_id: int, user_id: int, domains: list[str]) -> int:

@@ -26,7 +26,12 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.lists.cancelling import cancel_list, cancel_unwanted
-from ppcfetch.lists.domain_settings import attach_alerts, detach_alerts, untick_in_reports
+from ppcfetch.lists.domain_settings import (
+    attach_alerts,
+    detach_alerts,
+    revoke_client_tables,
+    untick_in_reports,
+)
 from ppcfetch.lists.editing import log_edit, require_editor, require_owner, require_visible
 from ppcfetch.lists.losses import refusing_losses
 from ppcfetch.lists.rivalries import set_shows_mentions
@@ -327,6 +332,8 @@ class Lists:
                 """
                 new_clients = run_sql(connection, rivals).scalars().all()
                 untick_in_reports(connection, list_id, new_clients)
+            else:
+                revoke_client_tables(connection, list_id, names)
             update = t"""
                 UPDATE list_domains SET is_rival = {is_rival}
                 WHERE list_id = {list_id} AND domain = ANY(CAST({names} AS text[]))
@@ -518,6 +525,7 @@ def _remove_domains(
     names = [domain.name for domain in domains]
     detach_alerts(connection, list_id, None, names)
     untick_in_reports(connection, list_id, names)
+    revoke_client_tables(connection, list_id, names)
     # Client reports go on hiding these domains: see `reports.hidden_domains`.
     record_removals = t"""
         INSERT INTO removed_list_domains (list_id, domain)

@@ -2,16 +2,20 @@
 
 Each editor of a list can have one URL for each file. The two URLs have different secrets, so that
 whoever was given the offers cannot read the table of domains, which shows the editor's verdicts.
+An editor can also have a URL for each client of the list, which opens only that client's table.
 """
 
 from enum import StrEnum
 from string.templatelib import Template
+from typing import NamedTuple
 
 from sqlalchemy import Engine
 
 from ppcfetch.accounts.tokens import token_hash
-from ppcfetch.errors import NotFound
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.followed import editable_lists_sql
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.editing import log_edit, require_editor
@@ -32,6 +36,19 @@ _SECRET_COLUMNS: dict[ListFile, Template] = {
 }
 
 
+_MAY_STILL_EDIT_SQL = t"""
+    EXISTS (SELECT FROM users WHERE users.id = offer_links.user_id AND disabled_at IS NULL)
+    AND list_id IN (SELECT id FROM ({editable_lists_sql(t"offer_links.user_id")}) edited)
+"""
+
+
+class ListSecrets(NamedTuple):
+    """The secrets in the URLs that a user has for a list."""
+
+    of_files: dict[ListFile, str]
+    of_clients: dict[str, str]
+
+
 class OfferLinks:
     """The store of CSV URLs. Raises: DatabaseUnavailable from every method."""
 
@@ -39,15 +56,23 @@ class OfferLinks:
         self._engine = engine
 
     def replace(self, list_id: int, user_id: int, *, is_wanted: bool) -> None:
-        """Revoke a user's URLs; create others if `is_wanted`. Raises: NotFound, NotAllowedNow."""
+        """Replace a user's URLs of the two files, or revoke all her URLs if not `is_wanted`.
+
+        Raises: NotFound, NotAllowedNow.
+        """
         with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
-            query = t"DELETE FROM offer_links WHERE list_id = {list_id} AND user_id = {user_id}"
-            run_sql(connection, query)
+            query = t"""
+                DELETE FROM offer_links WHERE list_id = {list_id} AND user_id = {user_id}
+                RETURNING CAST(client_secrets AS text)
+            """
+            client_secrets = run_sql(connection, query).scalar() or "{}"
             if is_wanted:
                 query = t"""
-                    INSERT INTO offer_links (list_id, user_id, domains_secret)
-                    VALUES ({list_id}, {user_id}, {_NEW_SECRET_SQL})
+                    INSERT INTO offer_links (list_id, user_id, domains_secret, client_secrets)
+                    VALUES (
+                        {list_id}, {user_id}, {_NEW_SECRET_SQL}, CAST({client_secrets} AS jsonb)
+                    )
                 """
                 run_sql(connection, query)
                 log_edit(connection, list_id, user_id, "made a CSV address")
@@ -63,20 +88,53 @@ class OfferLinks:
             if run_sql(connection, query).rowcount:
                 log_edit(connection, list_id, user_id, "made a CSV address")
 
-    def secrets_of(self, list_id: int, user_id: int) -> dict[ListFile, str]:
-        """Return the secret in each of the URLs that a user has for a list."""
+    def add_client_url(self, list_id: int, user_id: int, client: DomainName) -> None:
+        """Create the URL of a client's table, unless it exists. Raises: NotFound, NotAllowedNow."""
+        is_client = t"""
+            SELECT FROM list_domains
+            WHERE list_id = {list_id} AND domain = {client.name} AND NOT is_rival
+        """
+        upsert = t"""
+            INSERT INTO offer_links (list_id, user_id, domains_secret, client_secrets)
+            VALUES (
+                {list_id}, {user_id}, {_NEW_SECRET_SQL},
+                jsonb_build_object(CAST({client.name} AS text), {_NEW_SECRET_SQL})
+            )
+            ON CONFLICT (list_id, user_id)
+            DO UPDATE SET client_secrets = offer_links.client_secrets || excluded.client_secrets
+            WHERE NOT offer_links.client_secrets ? {client.name}
+        """
+        with translate_db_errors(), self._engine.begin() as connection:
+            require_editor(connection, list_id, user_id)
+            if not run_sql(connection, t"SELECT EXISTS ({is_client})").scalar():
+                raise NotAllowedNow(_("{} is no client of this list.").format(client.unicode))
+            if run_sql(connection, upsert).rowcount:
+                log_edit(connection, list_id, user_id, "made a CSV address")
+
+    def revoke_client_url(self, list_id: int, user_id: int, client: DomainName) -> None:
+        """Delete a user's URL of a client's table. Raises: NotFound, NotAllowedNow."""
         query = t"""
-            SELECT secret, domains_secret FROM offer_links
+            UPDATE offer_links SET client_secrets = client_secrets - CAST({client.name} AS text)
+            WHERE list_id = {list_id} AND user_id = {user_id}
+        """
+        with translate_db_errors(), self._engine.begin() as connection:
+            require_editor(connection, list_id, user_id)
+            run_sql(connection, query)
+
+    def secrets_of(self, list_id: int, user_id: int) -> ListSecrets | None:
+        """Return the secrets of a user's URLs for a list; None if there are none."""
+        query = t"""
+            SELECT secret, domains_secret, client_secrets FROM offer_links
             WHERE list_id = {list_id} AND user_id = {user_id}
         """
         with translate_db_errors(), self._engine.connect() as connection:
             row = run_sql(connection, query).one_or_none()
         if row is None:
-            return {}
+            return None
         secrets = {ListFile.OFFERS: row.secret}
         if row.domains_secret:
             secrets[ListFile.DOMAINS] = row.domains_secret
-        return secrets
+        return ListSecrets(secrets, row.client_secrets)
 
     def find(self, secret: str, file: ListFile) -> tuple[int, int]:
         """Return the (list ID, user ID) of a file's secret.
@@ -85,14 +143,33 @@ class OfferLinks:
         """
         # Query by hash, so that the secret is in no statement that could be logged.
         query = t"""
-            SELECT list_id, user_id
-            FROM offer_links JOIN users ON users.id = user_id AND disabled_at IS NULL
+            SELECT list_id, user_id FROM offer_links
             WHERE sha256(decode({_SECRET_COLUMNS[file]}, 'escape')) = {token_hash(secret)}
-                AND list_id IN (SELECT id
-                    FROM ({editable_lists_sql(t"offer_links.user_id")}) edited)
+                AND {_MAY_STILL_EDIT_SQL}
         """
         with translate_db_errors(), self._engine.connect() as connection:
             row = run_sql(connection, query).one_or_none()
         if row is None:
             raise NotFound("there is no such address")
         return row.list_id, row.user_id
+
+    def find_client(self, secret: str) -> tuple[int, int, DomainName]:
+        """Return the (list ID, user ID, client) of the secret of a client's table.
+
+        Raises: NotFound, also if that user can no longer edit the list, or the client has left it.
+        """
+        query = t"""
+            SELECT list_id, user_id, client
+            FROM offer_links
+            CROSS JOIN jsonb_each_text(client_secrets) AS urls (client, client_secret)
+            WHERE sha256(decode(client_secret, 'escape')) = {token_hash(secret)}
+                AND {_MAY_STILL_EDIT_SQL}
+                AND (list_id, client) IN (
+                    SELECT list_id, domain FROM list_domains WHERE NOT is_rival
+                )
+        """
+        with translate_db_errors(), self._engine.connect() as connection:
+            row = run_sql(connection, query).one_or_none()
+        if row is None:
+            raise NotFound("there is no such address")
+        return row.list_id, row.user_id, DomainName(row.client)

@@ -254,10 +254,14 @@ ROUTES: Mapping[str, Route] = {
         "/lists/5/remove", "list_domains", "removed_list_domains", domains=BUSY, accept_losses="yes"
     ),
     "lists.download_offers": Route("/lists/5/offers.csv", is_private=True),
+    "lists.load_client_table": Route("/reports/client-secret/table.csv"),
     "lists.load_domains": Route("/reports/table-secret/domains.csv"),
     "lists.load_offers": Route("/reports/secret/offers.csv"),
     "lists.revoke_address": private("/lists/5/addresses/revoke", "reports", kind="report", key="3"),
     "lists.replace_address": private("/lists/5/offers/address", "offer_links"),
+    "lists.change_client_address": private(
+        "/lists/5/table/address", "offer_links", client="unread.example"
+    ),
     "lists.offer_saving": Route(f"{AD}/save", is_private=True),
     "lists.save_ad": private(f"{AD}/save", "saved_ads", list="5", note="Bold"),
     "lists.edit": Route("/lists/5/edit", is_private=True),
@@ -447,7 +451,10 @@ def store_examples(site: Site) -> None:
     site.run("UPDATE list_domains SET is_rival = true WHERE domain = :domain", domain=DOMAIN.name)
     site.run("INSERT INTO logos VALUES (:user, :secret, 'RIFF')", user=ADA.id, secret=FEED)
     site.run(
-        "INSERT INTO offer_links VALUES (5, :user, 'secret', now(), 'table-secret')", user=ADA.id
+        "INSERT INTO offer_links VALUES (5, :user, 'secret', now(), 'table-secret',"
+        " jsonb_build_object(CAST(:client AS text), 'client-secret'))",
+        user=ADA.id,
+        client=BUSY,
     )
     site.run(
         "INSERT INTO reports"

@@ -35,7 +35,7 @@ from web.lists import blueprint
 from web.lists.bar import ListBar, build_list_bar
 from web.lists.overview import read_overview_section
 from web.lists.saved_ads import saved_ads_context
-from web.lists.spreadsheet import read_spreadsheet_urls
+from web.lists.spreadsheet import read_spreadsheet_section
 from web.lists.table import (
     COLUMNS,
     TABS,
@@ -193,7 +193,7 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
         count=table.count,
         pages=ceil(table.count / LIST_PAGE_SIZE),
         # The other sections.
-        spreadsheet_urls=read_spreadsheet_urls(domain_list),
+        spreadsheet=read_spreadsheet_section(domain_list),
         **_bar_context(domain_list, bar, shown_count=bar.checked),
         **saved_ads_context(domain_list),
         **overview_variables,

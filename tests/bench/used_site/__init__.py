@@ -66,8 +66,11 @@ FROM domains WHERE ads > 4000;
 _SINCE_THE_UPGRADE = """
 UPDATE list_domains SET is_rival = domain = ANY(rivals) FROM reports
 WHERE reports.list_id = list_domains.list_id;
-INSERT INTO offer_links (list_id, user_id, secret, domains_secret)
-SELECT id, user_id, 'offers-' || id, 'table-' || id FROM lists;
+INSERT INTO offer_links (list_id, user_id, secret, domains_secret, client_secrets)
+SELECT id, user_id, 'offers-' || id, 'table-' || id, coalesce((
+    SELECT jsonb_build_object(domain, 'client-' || id) FROM list_domains
+    WHERE list_id = id AND NOT is_rival ORDER BY domain LIMIT 1
+), '{}') FROM lists;
 INSERT INTO saved_ads (list_id, domain, advertiser_id, creative_id, note, user_id)
 SELECT list_id, domain, advertiser_id, creative_id, 'Worth a test', list_id
 FROM list_domains, LATERAL (

@@ -52,6 +52,7 @@ def addresses_on(site):
         "s/42": f"s/{ADVERTISER_CHECK}",
         "/lists/5": "/lists/1",
         "/secret/": "/offers-1/",
+        "/client-secret/": "/client-1/",
         "/table-secret/": "/table-1/",
         "reports/secret": "reports/report-1",
         "stop/secret": "stop/stop-1",

@@ -109,7 +109,13 @@ def statuses_of_secrets(site):
     """Return how a site that has just started answers Ada's key, feed, CSV link and report."""
     start_again(site)
     key = {"Authorization": f"Bearer {KEY}"}
-    links = ("pages.watch_feed", "lists.load_domains", "lists.load_offers", "reports.show")
+    links = (
+        "pages.watch_feed",
+        "lists.load_client_table",
+        "lists.load_domains",
+        "lists.load_offers",
+        "reports.show",
+    )
     return [
         site.visitor().get("/api/v1/lists", headers=key).status_code,
         *(site.visitor().get(ROUTES[name].address).status_code for name in links),

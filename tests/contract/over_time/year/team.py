@@ -68,7 +68,7 @@ class Team(Stage):
             secrets = self.product.site.services.offer_links.secrets_of(
                 list_id, self.people[who].id
             )
-            secret = secrets.get("offers")
+            secret = secrets.of_files["offers"]
             path = f"/reports/{secret}/offers.csv"
             others = {key: one for key, one in self.model.addresses.items() if one != own}
             self.model.addresses = {**others, path: own}
