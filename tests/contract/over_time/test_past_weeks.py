@@ -106,7 +106,7 @@ def test_weeks_that_nobody_read_stay_unknown_after_the_checks_recover(player):
         assert "(as of 9 June)" in week.answer(oak)
         assert WARNING in week.answer(oak)
         for page in (week.page(), week.page("/report")):
-            assert re.search(rf"News about Oak( and Pine)? since 9 June {WARNING}", page)
+            assert re.search(rf"(?i)News about Oak.* since 9 June {WARNING}", page)
             assert re.search(r"Oak (as of|fully read until) 9 Jun", page)
         assert WARNING in week.get("/offers.csv").text
 

@@ -16,8 +16,15 @@ from tests.support.stored_events import store_event
 
 pytestmark = pytest.mark.proof
 
-ada, rival = test_volume_changes.ada, test_volume_changes.rival
+any_ada, rival = test_volume_changes.ada, test_volume_changes.rival
 LATE = "This happened before the period, but was found only on"
+
+
+@pytest.fixture
+def ada(site, any_ada):
+    """Return Ada's browser. Her days are the archive's, like those of `rival`."""
+    site.run("UPDATE users SET time_zone = 'America/Los_Angeles'")
+    return any_ada
 
 
 def row_of(site, rival, first, last):
@@ -29,14 +36,13 @@ def row_of(site, rival, first, last):
 @pytest.mark.quick
 def test_a_change_belongs_to_the_period_that_found_it_and_pages_say_so(site, ada, rival):
     play(rival, *change("Tents From", 80, 60))
-    site.run("UPDATE domains SET created_at = now() - interval '30 days'")
     query = f"?from={rival.day(-2)}&to={rival.day(0)}"
 
     [sentence] = row_of(site, rival, -2, 0)["changes"]
     link = link_of(ada, ada.get(FORM + query))
 
     assert "cut a price from £80 to £60" in sentence
-    assert row_of(site, rival, -9, -3)["changes"] == []
+    assert row_of(site, rival, -9, -4)["changes"] == []
     for path in (f"/lists/5{query}", FORM + query, link):
         [text] = texts(ada, path, ".inbox-events li, .changes li")
         assert ("cut a price" in text, LATE in text) == (True, True), path
@@ -48,10 +54,12 @@ def test_a_change_belongs_to_the_period_that_found_it_and_pages_say_so(site, ada
 
 @pytest.mark.soak
 @pytest.mark.usefixtures("ada")
-def test_the_changes_of_a_period_before_the_first_look_up_are_unknown(site, rival):
+def test_the_words_of_a_period_before_the_first_check_are_unknown(site, rival):
     play(rival, *change("Tents From", 80, 60))
 
-    assert row_of(site, rival, -9, -3)["changes"] is None
+    [sentence] = row_of(site, rival, -14, -8)["changes"]
+
+    assert "Their words before our first check" in sentence
 
 
 @pytest.mark.soak

@@ -144,7 +144,10 @@ def check_panels(page, rows):
             continue
         ads = int(said[2]) if said[2].isdigit() else 0
         is_minimum = bool(said[1]) or said[2] == "No known"
-        if is_short:
+        if is_short and (row["known_until"] or row["to"]) < row["from"]:
+            # The page has the minimum that a later check saw. The chart has no day of the period.
+            assert (is_minimum, row["running_ads_at_end"]) == (True, None), line
+        elif is_short:
             assert (ads, is_minimum) == (row["running_ads_at_end"], row["is_end_minimum"]), line
             if start := _START_PATTERN.search(line):
                 at_start = int(start[2].replace("none", "0")), bool(start[1])
@@ -185,7 +188,7 @@ def check_start_and_end(reader, rows):
     for story in STORIES[:-1]:
         row = rows[f"{story}.example"]
         start = date.fromisoformat(row["from"]) - timedelta(1)
-        end = min(row["to"], row["known_until"] or row["to"])
+        end = max(row["from"], min(row["to"], row["known_until"] or row["to"]))
         chart = reader.api(f"/domains/{story}.example/running-ads").json["days"]
         by_day = {day["day"]: (day["running_ads"], day["is_minimum"]) for day in chart}
         assert by_day[str(start)] == (row["running_ads_at_start"], bool(row["is_start_minimum"]))
