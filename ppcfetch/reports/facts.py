@@ -23,6 +23,7 @@ from ppcfetch.ad_volume.store import read_activity, read_each_activity
 from ppcfetch.ad_volume.thresholds import HORIZON
 from ppcfetch.catalogue.extent import Extent, read_extents
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -94,6 +95,11 @@ class Facts:
     def is_outdated(self) -> bool:
         """Whether the last check is too old to say anything about the period."""
         return self.comparison.is_outdated
+
+    def is_edited_later(self, stored: StoredAd) -> bool:
+        """Return whether an ad was found to have its present words only after the period."""
+        edited_at = stored.content.edited_at
+        return edited_at is not None and archive_day(edited_at) > self.period.last
 
 
 @dataclass(frozen=True, slots=True)

@@ -108,6 +108,7 @@ def test_weeks_that_nobody_read_stay_unknown_after_the_checks_recover(player):
         for page in (week.page(), week.page("/report")):
             assert re.search(rf"(?i)News about Oak.* since 9 June {WARNING}", page)
             assert re.search(r"Oak (as of|fully read until) 9 Jun", page)
+        assert re.search(r"£1,199\s+edited later", week.page())
         assert WARNING in week.get("/offers.csv").text
 
         # Elm was checked on each week's last day.
