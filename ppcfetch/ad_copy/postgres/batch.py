@@ -57,6 +57,8 @@ class Batch:
     last_check_id: int
     has_read_all_running: bool
     """Whether any check so far has found all running ads."""
+    has_recent_gap: bool
+    """Whether the checks since `checked_at` have missed running ads."""
     gap_before: datetime | None
     """Ads that stopped before this time may be missing."""
     is_taken_down: bool
@@ -76,6 +78,8 @@ class Batch:
 
     def is_in_gap(self, day: date) -> bool:
         """Return whether ads that no check has found may have run around a day."""
+        if self.has_recent_gap and day > self.today:
+            return True
         # Allow a margin of `ARCHIVE_LAG`, the days by which the archive's dates may be late.
         return self.gap_before is not None and day - ARCHIVE_LAG <= archive_day(self.gap_before)
 
@@ -122,6 +126,7 @@ def begin_batch(connection: Connection, domain: str, limit: int) -> Batch | None
         SELECT clock_timestamp() AS now, {DATES_AS_OF_SQL} AS checked_at,
             began.day AS tracked_from, began.fetch_id AS first_check_id,
             complete_fetch_id AS last_check_id, gap_before,
+            gap_after IS NOT NULL AS has_recent_gap,
             -- Either the latest checks have missed no running ads, or an earlier check found all.
             gap_after IS NULL OR {ALL_RUNNING_READ_AT_SQL} IS NOT NULL AS has_read_all_running,
             EXISTS (SELECT FROM takedowns WHERE domain = {domain}) AS is_taken_down
@@ -142,6 +147,7 @@ def begin_batch(connection: Connection, domain: str, limit: int) -> Batch | None
         first_check_id=row.first_check_id,
         last_check_id=row.last_check_id,
         has_read_all_running=row.has_read_all_running,
+        has_recent_gap=row.has_recent_gap,
         gap_before=row.gap_before,
         is_taken_down=row.is_taken_down,
     )

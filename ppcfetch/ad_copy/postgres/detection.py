@@ -16,7 +16,7 @@ from sqlalchemy import Connection
 from ppcfetch.ad_copy.history import PhraseHistory
 from ppcfetch.ad_copy.postgres import offer_store, sightings
 from ppcfetch.ad_copy.postgres.batch import Batch, begin_batch
-from ppcfetch.ad_copy.postgres.evaluation import evaluate_pending
+from ppcfetch.ad_copy.postgres.evaluation import evaluate_edited_offers, evaluate_pending
 from ppcfetch.ad_copy.postgres.older_ads import read_active_ads
 from ppcfetch.ad_copy.postgres.pending import (
     PendingGroup,
@@ -65,11 +65,12 @@ def _write_events(batch: Batch, news_from: date | None) -> Progress:
     active_ads = read_active_ads(batch.connection, batch.domain)
     ready = read_readiness(batch.connection, active_ads, batch.now, batch.first_check_id)
     _update_shown_dates(batch, rules.dated_at, active_count=active_ads.active_count)
+    batch = replace(batch, read_ad_count=ready.read_ads)
     if not batch.has_read_all_running:
-        return Progress.WAITING  # If an $80 ad was missed, a new $60 ad would look like a cut.
+        # If an $80 ad was missed, a new $60 ad would look like a cut. Only an edit proves one.
+        return evaluate_edited_offers(batch, ready.groups)
 
     # Store the events of new text, and then those of ads that have stopped or resumed.
-    batch = replace(batch, read_ad_count=ready.read_ads)
     if evaluate_pending(batch, ready.groups) is Progress.UNFINISHED:
         return Progress.UNFINISHED
     if not ready.can_detect_endings:

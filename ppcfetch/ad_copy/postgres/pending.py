@@ -59,6 +59,8 @@ class PendingGroup(NamedTuple):
     boundary: NewsBoundary | None = None
     """Splits the `past` versions into two groups, if news is pending too."""
     is_after_boundary: bool = False
+    offer_topics: tuple[int, ...] = ()
+    """If given, the group is limited to the ads that have ever shown one of these offers."""
 
 
 class _CheckGroup(NamedTuple):
@@ -180,6 +182,16 @@ def read_pending_ids(
             coalesce(fetch_id > {group.boundary.check_id} AND day >= {group.boundary.day}, false)
         """
 
+    is_of_wanted_ad = t"true"
+    if group.offer_topics:
+        is_of_wanted_ad = t"""EXISTS (
+            SELECT FROM ad_versions same_ad
+            WHERE same_ad.domain = {domain} AND same_ad.creative_id = ad_versions.creative_id
+                AND same_ad.advertiser_id = ad_versions.advertiser_id
+                AND same_ad.offer_topics && CAST({list(group.offer_topics)} AS integer[])
+            OFFSET 0
+        )"""
+
     version_ids_query = t"""
         SELECT id FROM ad_versions
         CROSS JOIN LATERAL (
@@ -191,11 +203,35 @@ def read_pending_ids(
         ) ad
         WHERE domain = {domain} AND pending = {group.pending}
             AND {is_of_check}
+            AND {is_of_wanted_ad}
             AND {is_after_boundary} = {group.is_after_boundary}
         ORDER BY day, id
         LIMIT {limit}
     """
     return list(run_sql(connection, version_ids_query).scalars())
+
+
+def read_swapped_offers(connection: Connection, domain: str) -> tuple[int, ...]:
+    """Return the topics of the offers that pending edits have swapped, such as $80 and $60."""
+    # One row for each distinct edit, with the ad's offers before and after it.
+    edits_query = t"""
+        SELECT DISTINCT previous.offer_topics AS before, edit.offer_topics AS after
+        FROM ad_versions edit
+        CROSS JOIN LATERAL (
+            SELECT offer_topics FROM ad_versions
+            WHERE domain = {domain} AND creative_id = edit.creative_id
+                AND advertiser_id = edit.advertiser_id AND id + 0 < edit.id
+            -- `id + 0` keeps PostgreSQL from scanning the primary key through all versions.
+            ORDER BY id + 0 DESC LIMIT 1
+        ) previous
+        WHERE edit.domain = {domain} AND edit.pending = 'news'
+    """
+    topics: set[int] = set()
+    for edit in run_sql(connection, edits_query):
+        before, after = set(edit.before), set(edit.after)
+        if before - after and after - before:
+            topics |= before ^ after
+    return tuple(topics)
 
 
 def _select_ready(

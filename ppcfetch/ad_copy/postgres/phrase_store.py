@@ -58,6 +58,9 @@ class NewWords:
     """Applies if it has one. None if new text can only be a correction, such as by better OCR."""
     seen_on: date
     """The day of the check that saw the words."""
+    has_edited_amount: bool = False
+    """Whether checks saw an amount change while the ad waited for its first version. `if_edit`
+    then applies to the present text, and `if_first` to the earlier texts."""
 
 
 class _AdText(NamedTuple):
@@ -91,9 +94,10 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
             edited_on = None
             for text in texts:
                 phrases = text.phrases(ad.advertiser_id, phrases_by_piece)
-                new_versions.append(
-                    _version_row(ad, ad.if_first, text, phrases, edited_on=edited_on)
-                )
+                reporting = ad.if_first
+                if text is texts[-1] and edited_on and ad.has_edited_amount and ad.if_edit:
+                    reporting = ad.if_edit
+                new_versions.append(_version_row(ad, reporting, text, phrases, edited_on=edited_on))
                 edited_on = text.replaced_on
             continue
 

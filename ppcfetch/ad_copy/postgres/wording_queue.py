@@ -11,7 +11,8 @@ ways in which a version can be reported.
 """
 
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from dataclasses import replace
 from datetime import date, datetime, timedelta
 from typing import NamedTuple
 
@@ -42,6 +43,7 @@ from ppcfetch.events.day_queue import (
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import Kind
+from ppcfetch.text.prices.amounts import find_amounts
 
 BATCH = 2_000
 """At most this many ads of one domain are stored per transaction."""
@@ -170,7 +172,8 @@ def take_next_batch(
 def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) -> int:
     """Store the words of queued ads and write their events; return how many left the queue.
 
-    An ad waits in the queue until a complete check has listed it.
+    An ad waits in the queue until a complete check has listed it and read all running ads. If a
+    listing is always cut, that never happens, so an ad whose amount was edited stops waiting.
     """
     locked = _lock_domain(connection, domain)
     if locked is None:
@@ -182,6 +185,8 @@ def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) 
     for ad in ads:
         if ad.check_id is None and ad.listing_check_id > locked.first_check_id:
             waiting_ids.add(ad.id)
+    edited_ids = _select_edited_amounts(connection, waiting_ids, locked.last_check_id)
+    waiting_ids -= edited_ids
     ready_ids = [row_id for row_id in ids if row_id not in waiting_ids]
     if not ready_ids:
         return 0
@@ -192,7 +197,11 @@ def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) 
         _keep_inherited_due(connection, ids)
         return 0
 
-    new_words = [_classify_ad(ad, locked) for ad in ads if ad.id not in waiting_ids]
+    new_words = []
+    for ad in ads:
+        if ad.id not in waiting_ids:
+            words = _classify_ad(ad, locked)
+            new_words.append(replace(words, has_edited_amount=ad.id in edited_ids))
     record_words(connection, domain, new_words)
     run_sql(connection, t"DELETE FROM wording_queue WHERE id = ANY(CAST({ready_ids} AS bigint[]))")
     _run_detection_step(connection, domain)
@@ -291,6 +300,45 @@ def _read_queued_ads(
         ORDER BY is_past DESC, queued.id
     """
     return [_QueuedAd(**row._asdict()) for row in run_sql(connection, query)]
+
+
+def _select_edited_amounts(
+    connection: Connection, ids: Collection[int], last_check_id: int
+) -> set[int]:
+    """Return the queue's row IDs of the ads whose amount was edited, now or on an earlier day."""
+    if not ids:
+        return set()
+    # One row for each edited ad, with its text before and after the latest edit.
+    edits_query = t"""
+        SELECT queued.id, before, after,
+            EXISTS (
+                SELECT FROM ad_versions
+                WHERE domain = queued.domain AND advertiser_id = queued.advertiser_id
+                    AND creative_id = queued.creative_id
+                OFFSET 0
+            ) AS has_stopped_waiting
+        FROM wording_queue queued
+        CROSS JOIN LATERAL (
+            SELECT concat_ws(' | ', headline, description) AS after,
+                concat_ws(' | ', earlier -> -1 ->> 'headline', earlier -> -1 ->> 'description')
+                    AS before
+            FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
+            WHERE domain = queued.domain AND advertiser_id = queued.advertiser_id
+                AND creative_id = queued.creative_id AND earlier <> '[]'
+                AND first_fetch_id <= {last_check_id} -- The ad's check has ended.
+            OFFSET 0 -- This forces one index lookup per ad.
+        ) edit
+        WHERE queued.id = ANY(CAST({list(ids)} AS bigint[]))
+    """
+    edited_ids = set()
+    for edit in run_sql(connection, edits_query):
+        before = {(amount.value, amount.currency) for amount in find_amounts(edit.before)}
+        after = {(amount.value, amount.currency) for amount in find_amounts(edit.after)}
+        dropped_units = {unit for _value, unit in before - after}
+        added_units = {unit for _value, unit in after - before}
+        if edit.has_stopped_waiting or dropped_units & added_units:
+            edited_ids.add(edit.id)
+    return edited_ids
 
 
 def _run_detection_step(connection: Connection, domain: str) -> None:
