@@ -62,7 +62,7 @@ class Comparison:
     awaits_late_ads: bool = False
     """Whether `ads` is a low last count, which ads that the archive lists late often raise."""
     is_baseline_lower_bound: bool = False
-    """Whether the baseline lacks many rarely shown ads."""
+    """Whether the baseline is a minimum; see `minimums`."""
     is_baseline_one_day: bool = False
     """Whether the baseline is the count on the day before the period, and not an average."""
 

@@ -230,7 +230,8 @@ def _explain_missing_count(facts: Facts) -> str:
 def _archive_notes(facts: Facts, *, needs_disclaimer: bool) -> Iterator[str]:
     """Yield the sentences that say why the archive may show too few of a domain's ads."""
     comparison, activity = facts.comparison, facts.activity
-    if comparison.is_baseline_lower_bound or activity.is_undercounted(comparison.first, facts.day):
+    periods = (comparison.earlier, (comparison.first, facts.day))
+    if any(activity.is_undercounted(first, last) for first, last in periods):
         yield _RARE_ADS_NOTE
     if facts.is_taken_down:
         yield _("Its ads were removed from the archive.")

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from ppcfetch.ad_volume.activity import Activity, rounded
+from ppcfetch.ad_volume.activity import Activity, Completeness, rounded
 from ppcfetch.ad_volume.comparison import baseline_period, compare
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.reports.facts import Facts
@@ -149,6 +149,23 @@ def test_a_replaced_set_makes_no_arrow_and_is_remarked_beside_a_real_one():
 
     assert line(steady) == "44 running ads (about 22 before); 22 replaced on 18 August"
     assert line(grown) == "▲ 44 running ads, up from about 10; 22 replaced on 18 August"
+
+
+@pytest.mark.parametrize(
+    ("changes", "has_rare_ads"),
+    [
+        ({"completeness": Completeness(is_lower_bound=True)}, False),
+        ({"uncounted": [20] * 359 + [0] * 6}, True),  # They ran until the day before the week.
+    ],
+)
+def test_only_rare_ads_are_blamed_for_a_minimum(changes, has_rare_ads):
+    shop = replace(activity_of((20, OLD, STILL)), **changes)
+    facts = Facts(shop, ReportPeriod(ago(6), TODAY), is_compared_with_start=True)
+
+    shown = show_facts(facts, TODAY)
+
+    assert shown.baseline.startswith("at least 20")
+    assert ("shown only rarely" in shown.explanation) == has_rare_ads
 
 
 def test_removed_ads_make_no_fall_in_their_period_or_the_next():
