@@ -52,18 +52,17 @@ selected.last_fetch_id, selected.changed_fetch_id
 """
 """The columns of `ads`, under the alias `selected`, that `stored_ad` needs."""
 
+EDITED_AT_SQL = t"CAST(content.earlier -> -1 ->> 'until' AS timestamptz)"
+"""When an ad's latest edit was found. `earlier` is a JSON array of the ad's former texts."""
+
 CONTENT_COLUMNS = t"""
 content.state, content.problem, content.source, content.headline, content.description,
 content.display_url, content.business, content.call_to_action, content.sitelinks,
 content.landing_url, content.language, content.video_id, content.look, content.wording,
 content.countries, content.platforms, content.looked_up, content.picture_text, content.read_by,
-content.unread, image.hash, image.width, image.height,
-CAST(content.earlier -> -1 ->> 'until' AS timestamptz) AS edited_at
+content.unread, image.hash, image.width, image.height, {EDITED_AT_SQL} AS edited_at
 """
-"""The text and picture columns that `stored_ad` needs. They require `JOIN_CONTENT_SQL`.
-
-`earlier` is a JSON array of the ad's former texts, so its last item says when the ad was edited.
-"""
+"""The text and picture columns that `stored_ad` needs. They require `JOIN_CONTENT_SQL`."""
 
 # OFFSET 0 forces one index look-up per ad, because the planner cannot know how few they are.
 JOIN_CONTENT_SQL = t"""

@@ -21,7 +21,13 @@ from ppcfetch.ad_volume.running import is_listed_sql
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE
 from ppcfetch.archive.content import Words
-from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ads
+from ppcfetch.catalogue.ads import (
+    CONTENT_COLUMNS,
+    EDITED_AT_SQL,
+    JOIN_CONTENT_SQL,
+    STORED_AD_COLUMNS,
+    stored_ads,
+)
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.period import in_period_sql
 from ppcfetch.catalogue.views import ContentState, DomainQuery, Outline, StoredAd, StoredContent
@@ -94,7 +100,8 @@ def read_outlines(
             looked_up,  -- The countries and platforms in which we have searched for the ad.
             NULL AS stored,  -- The full ad is not loaded.
             max(first_shown) AS newest_start,
-            CASE WHEN wording IS NULL THEN nullif(picture_text, '') END COLLATE "C" AS in_picture
+            CASE WHEN wording IS NULL THEN nullif(picture_text, '') END COLLATE "C" AS in_picture,
+            max({EDITED_AT_SQL}) AS edited_at
         FROM {matching_ads}  -- This fragment ends in a WHERE clause.
             -- Leave out the ads of which nothing is known yet, as `is_blank` defines them.
             AND (state <> 'waiting' OR num_nonnulls(wording, look, countries, platforms) > 0)
@@ -176,6 +183,7 @@ def placeholder_ad(domain: DomainName, outline: Outline) -> StoredAd:
         countries=None if outline.countries is None else tuple(outline.countries),
         platforms=None if outline.platforms is None else tuple(outline.platforms),
         looked_up=tuple(outline.looked_up),
+        edited_at=outline.edited_at,
     )
     return StoredAd(
         domain,
@@ -267,5 +275,9 @@ def _with_copies(representative: StoredAd, outline: Outline) -> StoredAd:
         days_shown=outline.days_shown,
     )
     return replace(
-        representative, ad=ad, copies=tuple(outline.ids[1:]), newest_start=outline.newest_start
+        representative,
+        ad=ad,
+        content=replace(representative.content, edited_at=outline.edited_at),
+        copies=tuple(outline.ids[1:]),
+        newest_start=outline.newest_start,
     )

@@ -80,6 +80,12 @@ class SameAds:
         return latest_shown([stored.ad for stored in self.ads])
 
     @property
+    def edited_at(self) -> datetime | None:
+        """When the latest edit of any ad was found. The text may then be newer than the dates."""
+        edits = [stored.content.edited_at for stored in self.ads if stored.content.edited_at]
+        return max(edits, default=None)
+
+    @property
     def days_shown(self) -> int | None:
         """The largest number of days on which a single ad was shown."""
         return max_days_shown([stored.ad for stored in self.ads])

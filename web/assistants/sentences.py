@@ -129,4 +129,7 @@ def describe_wording(group: SameAds) -> str:
     texts = (words.headline, words.description or group.content.picture_text)
     quotations = " ".join(quote(text) for text in texts if text) or "Its words are unknown"
     first, last = shown_day(group.first_shown), shown_day(group.last_shown)
-    return f"{quotations}: {count_ads(group.count)}, first shown {first}, last shown {last}."
+    dates = f"first shown {first}, last shown {last}"
+    if group.edited_at:
+        dates += f", edited later (noticed on {day(archive_day(group.edited_at))})"
+    return f"{quotations}: {count_ads(group.count)}, {dates}."

@@ -18,6 +18,10 @@ _EXPLANATIONS = {
         "A new ad was first shown in the 7 days before the last check."
     ),
     r"\bwordings? (?:is|are)\b": "A wording is a text that one or more ads share.",
+    r"\bedited later": (
+        "“Edited later” means that at least one of the ads had other words before. The dates are"
+        " those of the ads, so the quoted words may not have been shown before the edit."
+    ),
     r"\bpreview": "A preview is an ad's text or picture, which is downloaded after a check.",
     r"\bwhose account": (
         "“Whose account” says whether an advertiser is the domain's owner, a partner such as an"

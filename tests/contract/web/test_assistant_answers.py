@@ -1,16 +1,19 @@
 """One call answers a common question, in words that need no instructions from the server."""
 
+import json
 import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from ppcfetch.archive.ad import AdFormat, TotalRange
+from ppcfetch.catalogue.overview import OVERVIEW_BATCH_SIZE
 from ppcfetch.catalogue.search.ads import MAX_CANDIDATE_ADS, MAX_MATCHES
 from ppcfetch.catalogue.search.by_domain import MAX_REPEATS
 from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.days import archive_day, start_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import day
 from ppcfetch.text.comparing.index import build_tsvector
 from tests.contract.web.test_assistants import READING_CALLS, store_wordings
 from tests.contract.web.test_current_offers import SHOP
@@ -346,3 +349,38 @@ def test_more_new_ads_than_are_listed_are_still_counted(site, assistant):
 
     assert f"began in this period: {MAX_STARTED_ADS + 1:,} " in answer
     assert f"Only the {MAX_STARTED_ADS:,} that began last are listed" in answer
+
+
+def store_edited_ad(site, headline):
+    """Let the last of Oak's ads with a headline have had other words; return the expected note."""
+    site.run(
+        "UPDATE ad_content SET earlier = :earlier WHERE creative_id = (SELECT max(creative_id)"
+        " FROM ad_content WHERE domain = :domain AND headline = :headline)",
+        earlier=json.dumps([{"headline": "Sofas From £899", "until": NOW.isoformat()}]),
+        domain=OAK,
+        headline=headline,
+    )
+    return f"edited later (noticed on {day(archive_day(NOW))})"
+
+
+@pytest.mark.proof
+def test_the_words_of_an_edited_ad_are_not_dated_from_its_start(site, assistant):
+    store_shop(site, OAK, ["Sofas From £699", "Sofas From £699", "Sofas From £799"])
+    note = store_edited_ad(site, "Sofas From £699")
+
+    answers = [assistant.ask("list_ads", domain=OAK), assistant.ask("search", query="sofas")]
+
+    for answer in answers:
+        [edited] = [line for line in answer.splitlines() if note in line]
+        assert "£699" in edited
+        assert "“Edited later” means" in answer
+
+
+@pytest.mark.soak
+def test_an_edit_is_not_lost_among_the_copies_of_a_large_domain(site, assistant):
+    store_shop(site, OAK, ["Sofas From £699"])
+    copy_ads(site, OAK, OVERVIEW_BATCH_SIZE)
+    site.run("UPDATE domains SET ads = :ads", ads=OVERVIEW_BATCH_SIZE + 1)
+    note = store_edited_ad(site, "Sofas From £699")
+
+    assert note in assistant.ask("list_ads", domain=OAK, shown="all")
