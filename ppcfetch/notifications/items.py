@@ -87,19 +87,21 @@ def with_item_text(
     )
 
 
-def select_items(ranked: Iterable[NotificationItem]) -> list[NotificationItem]:
+def select_items(ranked: Iterable[NotificationItem], *, is_digest: bool) -> list[NotificationItem]:
     """Select the items that fit into a notification, taking only each domain's biggest updates.
 
-    Minor changes get no row, and ordinary new ads get one only if there is no update.
+    Minor changes get no row. Ordinary new ads come last, and a daily or weekly digest has them only
+    if there is no update.
     """
     items = list(ranked)
     top_rows, _others = split_biggest(item.row for item in items if not item.is_introduction)
     # Rows cannot be hashed, so they are recognised by their identity.
     top_ids = {id(row) for row in _without_lesser_offers(top_rows)}
     updates = [item for item in items if item.is_introduction or id(item.row) in top_ids]
-    if updates:
+    if updates and is_digest:
         return _within_limits(updates)
-    return _within_limits(item for item in items if is_routine(item.row))
+    new_ads = [item for item in items if is_routine(item.row)]
+    return _within_limits([*updates, *new_ads])
 
 
 def _within_limits(items: Iterable[NotificationItem]) -> list[NotificationItem]:

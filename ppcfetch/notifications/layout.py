@@ -90,7 +90,7 @@ def lay_out(items: Sequence[ShownItem], left_out: int = 0, *, is_digest: bool = 
         subject += ", " + plural(other_updates, "plus {} more update", "plus {} more updates")
 
     sentences = [_lead_sentence(lead, opening_list=first.list_name) for lead in leads]
-    return replace(
+    notice = replace(
         _base_notice(items, leads, left_out),
         subject=subject,
         lead=" ".join(sentences),
@@ -100,6 +100,19 @@ def lay_out(items: Sequence[ShownItem], left_out: int = 0, *, is_digest: bool = 
         links=_lead_links(first, items),
         list_name=isolate_bidi(first.list_name),
     )
+    if len(leads) > 1:
+        return _name_first_lead(notice, first)
+    return notice
+
+
+def _name_first_lead(notice: Notice, lead: ShownItem) -> Notice:
+    """Say whom the ad and the evidence are about, because they follow a sentence about another."""
+    name = isolate_bidi(defang(lead.line.subject))
+    if notice.evidence:
+        notice = replace(notice, evidence=f"{name}: {notice.evidence}")
+    if notice.ad:
+        notice = replace(notice, ad=replace(notice.ad, advertiser=name))
+    return notice
 
 
 def _choose_leads(items: Sequence[ShownItem]) -> list[ShownItem]:
@@ -257,11 +270,9 @@ def _suspect_ad_text(finding: BrandNews) -> AdText | None:
     quote = finding.quote
     if quote is None:
         return None
-    caption = defang(finding.label)
-    if quote.from_picture:
-        caption = _("Read from a picture")
     return AdText(
-        place=caption,
+        advertiser=isolate_bidi(defang(finding.label)),
+        place=_("Read from a picture") if quote.from_picture else "",
         headline=defang(quote.text),
         description="",
         path=f"/ads/{finding.target.name}/{quote.creative_id}",

@@ -26,12 +26,12 @@ from ppcfetch.notifications.notice import Notice
 
 def write_news_notice(draft: Draft, coverage: SubscriptionCoverage) -> Notice:
     """Return the subject, opening sentence, sections and closing notes."""
-    chosen = select_items(draft.items)
+    is_digest = draft.subscription.is_digest
+    chosen = select_items(draft.items, is_digest=is_digest)
     chosen_ids = set(map(id, chosen))  # Items cannot be hashed.
     omitted = [item for item in draft.items if id(item) not in chosen_ids]
     omitted_news = [item.row for item in omitted if not item.is_introduction]
 
-    is_digest = draft.subscription.is_digest
     shown = _write_sentences(draft, chosen)
     more_updates = [event for event in omitted_news if is_update(event)]
     notice = layout.lay_out(shown, len(more_updates), is_digest=is_digest)
@@ -46,16 +46,17 @@ def write_news_notice(draft: Draft, coverage: SubscriptionCoverage) -> Notice:
     if warnings := [event for event in omitted_news if is_warning(event)]:
         suffix = plural(len(warnings), ", with {} warning", ", with {} warnings")
         notice = replace(notice, more=notice.more + suffix)  # "See 3 more updates, with 1 warning"
-    notes = (*notice.notes, *_count_omitted(omitted, shown), *coverage_notes)
-    return replace(notice, notes=notes)
+    counts = _count_omitted(omitted, shown, is_digest=is_digest)
+    return replace(notice, notes=(*notice.notes, *counts, *coverage_notes))
 
 
 def _count_omitted(
-    omitted: Sequence[NotificationItem], shown: Sequence[NotificationItem]
+    omitted: Sequence[NotificationItem], shown: Sequence[NotificationItem], *, is_digest: bool
 ) -> Iterator[str]:
     yield from describe_left_out(omitted)  # "2 more advertisers are not reviewed."
     events = [item.row for item in omitted]
-    if any(is_update(item.row) for item in shown):  # Beside updates, new ads are not mentioned.
+    if is_digest and any(is_update(item.row) for item in shown):
+        # Beside updates, a digest does not mention new ads.
         events = [event for event in events if not is_routine(event)]
     if sentence := describe_minor_news(events):  # "Your inbox also has …"
         yield sentence

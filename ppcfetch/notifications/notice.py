@@ -52,6 +52,8 @@ class AdText:
     headline: str
     description: str
     path: str
+    advertiser: str = ""
+    """Whose ad it is. It may be empty if the notice opens with only one sentence."""
 
 
 @dataclass(frozen=True, slots=True)

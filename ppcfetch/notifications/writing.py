@@ -51,6 +51,8 @@ def write_text(notice: Notice, urls: NoticeUrls) -> str:
     paragraphs = [_wrap(_lead_sentence(notice)) + _quote_block(notice.evidence)]
     if notice.ad:
         ad_lines = []
+        if notice.ad.advertiser:
+            ad_lines.append(_wrap(_("Ad by {}:").format(notice.ad.advertiser)))
         for text in (notice.ad.headline, notice.ad.description):
             if text:
                 ad_lines.append(indent(_wrap(text, _INDENTED_WIDTH), _INDENT))

@@ -10,6 +10,8 @@ from bs4 import BeautifulSoup
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import Kind
 from ppcfetch.notifications.chat import service_of
+from ppcfetch.notifications.frequency import Frequency
+from ppcfetch.notifications.notice import MAX_NAMES
 from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.notifications.writing import NoticeUrls, write_html, write_json, write_text
@@ -114,6 +116,17 @@ def test_a_new_stranger_takes_the_subject_from_a_known_one(agency):
     assert agency.subject.endswith(", plus 3 more updates")
 
 
+def test_the_ad_below_two_sentences_names_its_advertiser(reader, agency):
+    says(reader.postgres, "Cheap Halfmoon Boots", 4)
+    notice = next_notice(reader)
+
+    text = channels(notice)["text"]
+    assert "Voucher Fox" in notice.lead
+    assert "Ad by Summit Resale: Cheap Halfmoon Boots" in text
+    page = BeautifulSoup(write_html(notice, PLACES), "lxml")
+    assert "Summit Resale" in page.find("a", string="Cheap Halfmoon Boots").parent.text
+
+
 def test_every_channel_names_lists_both_prices_and_each_advertiser_once(agency):
     for channel, text in channels(agency).items():
         assert text.startswith("[Halfmoon Boots] Somebody else, Summit Resale, has 1 new"), channel
@@ -121,6 +134,24 @@ def test_every_channel_names_lists_both_prices_and_each_advertiser_once(agency):
         assert f"\u2068{ARABIC}\u2069" in text, channel
         news = text.partition("Client reports to read and send")[0]
         assert [news.count(name) for name in ("Summit", "Voucher", "Tiny Teapot")] == [1, 1, 1]
+
+
+@pytest.mark.parametrize("frequency", [Frequency.AT_ONCE, Frequency.DAILY])
+def test_only_a_digest_leaves_out_new_ads_beside_an_update(reader, frequency):
+    own = new_ad(1, "Owner", 200)
+    domains = [f"shop-{number:02}.example" for number in range(MAX_NAMES + 1)]
+    for domain in ("oak.example", *domains):
+        reader.checked(domain, 5, own)
+    reader.subscribed(SubscriptionOptions(frequency=frequency), days_ago=0)
+    reader.checked("oak.example", 0, own, new_ad(2, "Voucher Fox"))
+    for domain in domains:
+        reader.checked(domain, 0, own, new_ad(3, "Owner"), new_ad(4, "Owner"))
+
+    for channel, text in channels(next_notice(reader)).items():
+        is_told = frequency is Frequency.AT_ONCE
+        assert text.startswith("A new advertiser, Voucher Fox"), channel
+        assert text.count(" +2") == MAX_NAMES * is_told, channel
+        assert ("Your inbox also has 2 new ads." in text) == is_told, channel
 
 
 @pytest.mark.quick

@@ -5,7 +5,7 @@ from datetime import UTC, date, datetime, timedelta
 
 import pytest
 
-from ppcfetch.brand_alerts.findings import Review
+from ppcfetch.brand_alerts.findings import AdExcerpt, Review
 from ppcfetch.brand_alerts.news import BrandNews
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news.event import DetailedRow
@@ -15,7 +15,7 @@ from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.items import NotificationItem, with_item_text
 from ppcfetch.notifications.layout import lay_out
 from ppcfetch.notifications.notice import Notice
-from ppcfetch.notifications.writing import NoticeUrls, write_json, write_text
+from ppcfetch.notifications.writing import NoticeUrls, write_html, write_json, write_text
 from ppcfetch.verdicts import Verdict
 
 NOW = datetime(2026, 12, 14, 7, tzinfo=UTC)
@@ -113,6 +113,23 @@ def test_the_link_to_findings_opens_what_is_still_to_review():
 
     assert said(marked, fresh).links[0].path.endswith("?review=unknown")
     assert said(marked).links[0].path.endswith("?review=other")
+
+
+@pytest.mark.parametrize("from_picture", [False, True])
+def test_a_suspects_ad_is_not_put_under_another_suspects_name(from_picture):
+    def suspect(name, **values):
+        quote = AdExcerpt("CR1", "Bluebird", f"Bluebird at {name}", from_picture)
+        finding = BrandNews(SHOP, SHOP, name, Review.OTHER, "Bluebird", NOW, 5, 5, quote, **values)
+        return event(Kind.BRAND, finding=finding)
+
+    notice = said(suspect("Eve"), suspect("Mallory", is_first=True))
+
+    assert "Mallory uses “Bluebird” in 5 ads. | Eve: shop.example" in text_of(notice)
+    assert "Ad by Eve: Bluebird at Eve" in text_of(notice)
+    ad_box = write_html(notice, PLACES).partition('<td class="l"')[2]
+    caption = ad_box.partition("Bluebird at Eve")[0]
+    assert "Eve" in caption
+    assert ("Read from a picture" in caption) == from_picture
 
 
 def test_only_workflows_of_teams_get_a_card():

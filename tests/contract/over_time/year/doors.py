@@ -99,10 +99,12 @@ def read_history(person, domain, first_day):
 def read_notification(person, message):
     """Return the sentences that a webhook names, and all that are on the page that it links."""
     lines = [line for line in message["text"].splitlines() if ".example" in line]
+    new_ad_lines = [line for line in lines if re.match(r"New ads: |(\[.*] )?[\d,]+ new ad", line)]
     named = [
         part
         for line in lines
-        if not re.match("Not checked|Not all ads|Could not|News about|.*: http", line)
+        if line not in new_ad_lines
+        and not re.match("Not checked|Not all ads|Could not|News about|.*: http", line)
         for part in re.split(r"(?<=\d); (?!other accounts)|(?<=\.) (?=\[|A new|Somebody)", line)
     ]
     link = message["links"][-1]
@@ -112,10 +114,9 @@ def read_notification(person, message):
     rows = [row for row in whole if row not in routine]
     if minor := re.search(r"Your inbox also has ([\d,]+) minor", message["text"]):
         counted += _number(minor[1])
-    if routine and len(rows) == counted:  # It has only new ads, and names the first domains.
-        told = re.findall(r"\+\d[\d,]*|[\d,]+ new ad", message["text"])
-        expect("a notification counts the new ads", sum(map(_number, told)), _count(routine))
-        rows += named
+    new_ad_lines += re.findall(r"Your inbox also has .*", message["text"])
+    told = re.findall(r"\+\d[\d,]*|[\d,]+ new ad", " ".join(new_ad_lines))
+    expect("a notification counts the new ads", sum(map(_number, told)), _count(routine))
     expect(f"a notification counts the rest, {message['text']}", len(named) + counted, len(rows))
     domains = {re.search(r"[\w-]+\.example", row)[0] for row in whole}
     more = message.get("more", {"domains": 0})
