@@ -27,15 +27,13 @@ from ppcfetch.ad_volume.thresholds import (
     LAUNCH_GROWTH,
     LAUNCH_PACE,
     MIN_CHANGE_ADS,
+    MIN_DAYS_BEHIND,
     MIN_KNOWN_DAYS,
     MONTH,
     PACE_DAYS,
     WEEK,
 )
 from ppcfetch.archive.ad import AdFormat
-
-_MIN_DAYS_BEHIND = 2
-"""An ad that still counts has ended only if other ads were shown this many days later."""
 
 
 def is_big_difference(first: int, second: int) -> bool:
@@ -116,6 +114,8 @@ class Activity:
     completeness: Completeness = Completeness()  # noqa: RUF009 - it is immutable
     uncounted: Sequence[int] = ()
     """The rare ads that no longer run, and so count on no day, but may have run on each day."""
+    came_and_went: Mapping[int, int] = field(default_factory=dict)
+    """The ads that were both first and last shown in the week up to a day, by day index."""
 
     @property
     def running_ads(self) -> int:
@@ -222,12 +222,16 @@ class Activity:
         # A last showing on 10 May may just be the archive's lag. The ad has surely ended if other
         # ads were shown on 12 May or later, or if the check was on 14 May or later.
         latest_showing = self.last_shown_on or self.first_day
-        well_before_others = latest_showing - timedelta(days=_MIN_DAYS_BEHIND)
+        well_before_others = latest_showing - timedelta(days=MIN_DAYS_BEHIND)
         before_lag = self.checked_on - timedelta(days=LAG_DAYS + 1)
         surely_ended_by = max(well_before_others, before_lag)
 
         still_counted_from = day - timedelta(days=LAG_DAYS)
         return self.ended_between(still_counted_from, min(day, surely_ended_by))
+
+    def came_and_went_by(self, day: date) -> int:
+        """Return how many of the ads that began in the week up to a day had ended by then."""
+        return self.came_and_went.get(self._index(day), 0)
 
     def removals(self, first: date, last: date) -> Mapping[date, int]:
         """Return how many running ads were found to be removed in a period, by day."""

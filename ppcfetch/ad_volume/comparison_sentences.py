@@ -252,7 +252,9 @@ def _describe_replaced(activity: Activity, day: date, today: date) -> str:
     """Say how many ads were replaced, if they and their replacements overlap in a day's count."""
     running = activity.running_on(day) or 0
     ended = _trim_outlying_days(activity.just_ended(day))
-    new_count = sum(_began_in_week_until(activity, day).values())
+    # The ads of a short sale are both new and ended, but have replaced nothing.
+    began = sum(_began_in_week_until(activity, day).values())
+    new_count = max(began - activity.came_and_went_by(day), 0)
     replaced = min(new_count, sum(ended.values()))
     are_mostly_replacements = replaced > new_count / 2
     if are_mostly_replacements and is_big_difference(running, running - replaced):

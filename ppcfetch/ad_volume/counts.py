@@ -46,6 +46,8 @@ class Series(NamedTuple):
     """Counted ads that were shown again on the day, after an observed pause."""
     removed: Sequence[int] = _ZEROS
     """Running ads that the day's check no longer found."""
+    came_and_went: Sequence[int] = _ZEROS
+    """Ads that were both first and last shown in the week up to the day, as for a short sale."""
 
     @property
     def regular_and_removed_level(self) -> Sequence[int]:

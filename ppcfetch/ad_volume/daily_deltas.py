@@ -7,7 +7,7 @@ day 10 to day 20 have these:
 | Milestone    | Day | Delta | Meaning                                                     |
 | ------------ | --- | ----- | ----------------------------------------------------------- |
 | start        | 10  | +5    | They are first shown.                                       |
-| last showing | 20  | +5    | Only the series `ended` uses this.                          |
+| last showing | 20  | +5    | Only the series `ended` and `came_and_went` use this.       |
 | end          | 21  | -5    | They leave the *level*, the number of ads shown on a day.   |
 | expiry       | 24  | -5    | They leave the *count*, which allows for three days of lag. |
 
@@ -26,7 +26,14 @@ from typing import NamedTuple
 
 from ppcfetch.ad_volume.check_depths import CheckDepths
 from ppcfetch.ad_volume.counts import TODAY_INDEX
-from ppcfetch.ad_volume.thresholds import DAILY_SHARE, LAG_DAYS, MONTH, RARE_SHARE
+from ppcfetch.ad_volume.thresholds import (
+    DAILY_SHARE,
+    LAG_DAYS,
+    MIN_DAYS_BEHIND,
+    MONTH,
+    RARE_SHARE,
+    WEEK,
+)
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import archive_day_sql, start_of
 
@@ -89,6 +96,9 @@ def daily_deltas_sql(
             -sum(delta) FILTER (
                 WHERE ran_until_removed AND milestone IN ('expiry', 'removal')
             ) AS maybe_running,
+            sum(delta) FILTER (
+                WHERE ended_in_first_week AND milestone IN ('last showing', 'a week old')
+            ) AS came_and_went,
 
             -- The rest say what happened on the day itself, so days before the year are left out.
             sum(delta) FILTER (WHERE milestone = 'start' AND day >= 0) AS all_starts,
@@ -194,7 +204,10 @@ def _counted_groups_sql() -> Template:
             {is_running} AS is_running,
             -- A rare ad counts only if it still runs, or did when it was removed.
             (NOT is_rare OR ran_until_removed OR (is_listed AND {is_running})) AS is_counted,
-            least(last_index + {LAG_DAYS} + 1, missed_on) AS expiry_index
+            least(last_index + {LAG_DAYS} + 1, missed_on) AS expiry_index,
+            -- The ads of the last days may still run, and only seem to have ended.
+            last_index < first_index + {WEEK:literal}
+                AND last_index <= {TODAY_INDEX - MIN_DAYS_BEHIND:literal} AS ended_in_first_week
         FROM ad_groups
         LEFT JOIN removal_days
             ON NOT is_listed AND removal_days.last_fetch_id = ad_groups.last_fetch_id,
@@ -220,6 +233,11 @@ def _milestones_sql() -> Template:
         SELECT counted_groups.*, 'removal', missed_on, ads
         FROM counted_groups
         WHERE ran_until_removed
+
+        UNION ALL
+        SELECT counted_groups.*, 'a week old', first_index + {WEEK:literal}, -ads
+        FROM counted_groups
+        WHERE ended_in_first_week
 
         UNION ALL
         -- A pause has four similar milestones, with a resumption in place of the start.

@@ -42,6 +42,7 @@ class _StoredSeries(msgspec.Struct):
     """Removed ads that may have run on. Like the two fields above, this omits days with none."""
     completeness: Completeness = Completeness()
     uncounted: Sequence[int] = ()
+    came_and_went: Mapping[int, int] = {}
 
     def to_activity(
         self, checked_on: date, tracked_from: date, last_shown_on: date | None
@@ -61,6 +62,7 @@ class _StoredSeries(msgspec.Struct):
             unseen=self.unseen,
             completeness=self.completeness,
             uncounted=self.uncounted,
+            came_and_went=self.came_and_went,
         )
 
 
@@ -191,6 +193,7 @@ def _series_to_store(
         unseen=_to_sparse(total.maybe_running),
         completeness=completeness,
         uncounted=ended_rare,
+        came_and_went=_to_sparse(total.came_and_went),
     )
 
 

@@ -11,6 +11,8 @@ HORIZON = 365
 """The archive drops an ad this long after its last showing, so earlier levels would be too low."""
 LAG_DAYS = ARCHIVE_LAG.days
 """An ad counts as running until this many days after its last showing."""
+MIN_DAYS_BEHIND = 2
+"""An ad that still counts has ended only if other ads were shown this many days later."""
 RARE_SHARE = 1 / 3
 """An ad is rare if it was shown on less than this fraction of the days of its lifetime."""
 DAILY_SHARE = 0.9

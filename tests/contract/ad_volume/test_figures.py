@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.ad_volume.comparison import compare
-from ppcfetch.ad_volume.comparison_sentences import describe_before, remark_on
+from ppcfetch.ad_volume.comparison_sentences import describe_before, explain_high_count, remark_on
 from ppcfetch.archive.ad import AdFormat
 from tests.contract.ad_volume.rival import days
 from tests.contract.pages_rig import rows
@@ -55,6 +55,30 @@ def test_the_words_beside_a_count_follow_the_stored_ads(rival, batches, words):
     rival.checked(-10, 0)
 
     assert said(rival) == words.format_map({str(day): rival.date(day) for day in range(-20, 0)})
+
+
+@pytest.mark.ci_cases("batches0--8-False", "batches1--8-True")
+@pytest.mark.parametrize(
+    ("batches", "day", "is_replacement"),
+    [
+        # As many ads begin and end on each day in both cases: a sale, and a slow replacement.
+        ([(30, days(-200)), (24, days(-13, -8))], -8, False),
+        ([(6, days(-200)), (24, days(-200, -8)), (24, days(-13))], -8, True),
+        ([(21, days(-200)), (24, days(-6, -2))], 0, False),
+        ([(21, days(-200)), (24, [-8])], -6, False),
+        # Old ads end after a sale has come and gone.
+        ([(24, days(-200, -8)), (6, days(-200)), (24, days(-13, -11))], -8, False),
+        # A set that ran for a week is replaced too.
+        ([(24, days(first, first + 6)) for first in range(-70, 0, 7)], -7, True),
+    ],
+)
+def test_ads_that_began_and_ended_replace_none(rival, batches, day, is_replacement):
+    for ads, shown in batches:
+        rival.runs(ads, shown)
+
+    remark = explain_high_count(rival.checked(0), rival.day(day), rival.day(0))
+
+    assert remark == (f"24 replaced on {rival.date(-8)}" if is_replacement else "")
 
 
 def test_a_past_day_keeps_its_count_while_the_ads_rotate(rival):
