@@ -12,6 +12,7 @@ PpcFetchError
 │   └── NotYet                     nothing is wrong with the job: wait without counting an attempt
 │       ├── NoPermit                   our rate limit: free the thread, and queue for a permit
 │       ├── AgreementNeeded            spending limit reached: the job ends; a user may continue it
+│       │   └── NothingToContinue          the same, but for a job that no user can continue
 │       ├── AllowanceUsed              the paying user's allowance or share of the plan is used up
 │       ├── ProviderRefused            our account at a provider allows no search now; not a block
 │       │   ├── PlanUsedUp                 no searches are left until the plan renews
@@ -117,6 +118,10 @@ class ArchiveUnavailable(Retryable):
 
 class AgreementNeeded(NotYet):
     """A check has reached its spending limit. Its job ends; a new job may continue the check."""
+
+
+class NothingToContinue(AgreementNeeded):
+    """A spending limit ends a check that has read nothing, or another job. It is cancelled."""
 
 
 class AllowanceUsed(NotYet):

@@ -21,17 +21,17 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.team import is_in_team
 
 _PRIVATE_SITE_FACT = "private site"
-_IS_PUBLIC_SQL = t"NOT EXISTS (SELECT FROM facts WHERE facts.name = {_PRIVATE_SITE_FACT:literal})"
+IS_PUBLIC_SQL = t"NOT EXISTS (SELECT FROM facts WHERE facts.name = {_PRIVATE_SITE_FACT:literal})"
 
 
 def may_browse_sql(user: int | Template) -> Template:
     """Return the condition that a user may browse. `user` is a user's ID, or SQL for one."""
-    return t"({_IS_PUBLIC_SQL} OR {is_in_team(user)})"
+    return t"({IS_PUBLIC_SQL} OR {is_in_team(user)})"
 
 
 def is_recorded_as_public(connection: Connection) -> bool:
     """Return whether the database takes the site for public."""
-    return bool(run_sql(connection, t"SELECT {_IS_PUBLIC_SQL}").scalar())
+    return bool(run_sql(connection, t"SELECT {IS_PUBLIC_SQL}").scalar())
 
 
 def record_whether_public(engine: Engine, is_public: bool) -> None:  # noqa: FBT001 - the value itself

@@ -13,6 +13,7 @@ from ppcfetch.checks.billing.user_limits import (
     BudgetUsed,
     checks_left,
     require_allowance,
+    require_outsiders_left,
 )
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import plural
@@ -98,6 +99,7 @@ def require_pages(connection: Connection, user_id: int, daily_limit: int | None)
 
     Raises: BudgetUsed if there are none.
     """
+    require_outsiders_left(connection, user_id, daily_limit)
     require_allowance(connection, user_id, daily_limit)
     remaining = checks_left(connection, user_id, daily_limit)
     if remaining is None:

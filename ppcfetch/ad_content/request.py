@@ -42,7 +42,7 @@ from ppcfetch.archive.only_country import allowed_placements
 from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.catalogue.pages.ad import details_failure_sql
 from ppcfetch.checks.billing.price import with_margin
-from ppcfetch.checks.billing.user_limits import require_allowance
+from ppcfetch.checks.billing.user_limits import require_allowance, require_outsiders_left
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.engine import translate_db_errors
@@ -354,6 +354,7 @@ class ContentRequests:
             if not to_search:
                 return bool(unknown)  # Any unknown placement is already being searched.
             enforce_job_limit(connection, user_id, Pool.BULK)
+            require_outsiders_left(connection, user_id, pages_per_day)
             require_allowance(connection, user_id, pages_per_day)
             task = {
                 "domain": domain.name,

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.checks.billing.user_limits import require_allowance
+from ppcfetch.checks.billing.user_limits import require_allowance, require_outsiders_left
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
@@ -140,11 +140,12 @@ class SuggestionRequests:
             # job now would reverse the order of locks, so it is promoted after the commit.
             jobs_to_promote = _queued_bulk_jobs(connection, texts)
 
-            # A search that adds no interactive work is never refused, so the limit comes last.
+            # A search that adds no interactive work is never refused, so the limits come last.
             if not (has_new_job or promoted_jobs or jobs_to_promote):
                 return
+            # An error rolls back the promotions and the new jobs.
+            require_outsiders_left(connection, user_id, pages_per_day)
             if waiting_count >= MAX_WAITING_SEARCHES:
-                # The error rolls back the promotions and the new jobs.
                 sentence = _("{} of your searches are waiting for the archive. Please try later.")
                 raise NotAllowedNow(sentence.format(waiting_count))
 

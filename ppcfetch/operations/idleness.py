@@ -120,6 +120,7 @@ def skippable_alarms(engine: Engine) -> frozenset[str]:
         """,
         "archive_away": t"site.has_jobs OR EXISTS (SELECT FROM blocks)",
         "plan_low": t"site.has_plan",
+        "outsiders_at_limit": t"site.has_plan",
         "provider_refuses": t"site.has_plan",
         "watches_stopped": t"{IS_ANY_FOLLOWED} OR EXISTS (SELECT FROM brand_alerts)",
         "archive_changed": t"EXISTS (SELECT FROM facts WHERE name = 'verification')",

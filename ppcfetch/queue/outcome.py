@@ -14,6 +14,7 @@ from ppcfetch.errors import (
     AgreementNeeded,
     LeaseLost,
     NoPermit,
+    NothingToContinue,
     NotYet,
     Permanent,
     PpcFetchError,
@@ -66,9 +67,11 @@ class Postpone:
 
 @dataclass(frozen=True, slots=True)
 class Stopped:
-    """The job reached its spending limit: cancel it. A new job may resume its checkpoint."""
+    """The job reached its spending limit: cancel it."""
 
     error: str
+    needs_consent: bool = True
+    """Whether a new job may resume its checkpoint, once a user has agreed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,7 +147,7 @@ def outcome_for_error(error: Exception, job: Job, *, max_attempts: int, jitter: 
         case NoPermit():
             return WaitForPermit(error.checkpoint)
         case AgreementNeeded():
-            return Stopped(message)
+            return Stopped(message, needs_consent=not isinstance(error, NothingToContinue))
         case NotYet():
             return Postpone(
                 _retry_delay(job, jitter, error.retry_after), message, reason=error.reason

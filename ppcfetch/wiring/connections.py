@@ -178,6 +178,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
         has_automatic_backups=running.find(settings.data_dir) is not None,
         every=settings.schedule_every,
         https_address=settings.certificate_address,
+        pages_per_day=settings.pages_per_day,
     )
     return Alarms(
         engine,

@@ -38,6 +38,7 @@ from web.console import blueprint
 from web.console.requests import field, operator_action, ops_services, parse_id
 from web.console.responses import PAGE_SIZE, page, redirect_with_flash
 from web.http.visitor import require_user, services, site
+from web.rendering.outsiders import describe_invitee_spending
 
 CHANGES = {
     AuditAction.MAKE_OPERATOR: _("{} is now an operator."),
@@ -83,6 +84,7 @@ def list_accounts(problem: str | None = None) -> Response:
         # The checkbox is ticked by default, but a rejected invitation keeps the submitted choice.
         as_colleague=request.endpoint != "ops.invite" or "colleague" in request.form,
         sends_mail=services().send_mail is not None,
+        invitee_spending=describe_invitee_spending(),
     )
 
 

@@ -7,7 +7,11 @@ requests. `render` calls this module.
 from flask import url_for
 
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.checks.billing.user_limits import describe_next_check, limit_reached
+from ppcfetch.checks.billing.user_limits import (
+    concurrency_refusal,
+    describe_next_check,
+    limit_reached,
+)
 from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.checks.lifecycle.request import TooManyActive
 from ppcfetch.errors import NotAllowedNow, WaitReason
@@ -15,6 +19,7 @@ from ppcfetch.formatting import _
 from web.domain_page.bar import BarAction, FreshnessBar, join_details, link_tag
 from web.domain_page.freshness import with_refusal
 from web.http.visitor import current_user, services, site
+from web.rendering.outsiders import outsiders_refusal
 
 
 def describe_refusal(refusal: NotAllowedNow | None) -> str:
@@ -37,9 +42,11 @@ def within_limits(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
     is_active = page.latest is not None and page.latest.state is CheckState.ACTIVE
     if bar.action is BarAction.CHECK and not is_active:
         # At a paid provider, "Read all" is limited by billed requests, which `bar_for` has tested.
-        is_billed_read_all = bar.continues_check and site().source.is_billed
-        max_pages = None if is_billed_read_all else daily_pages
-        refusal = read(limit_reached, user.id, site().checks_at_once, max_pages)
+        refusal: NotAllowedNow | None
+        if bar.continues_check and site().source.is_billed:
+            refusal = read(concurrency_refusal, user.id, site().checks_at_once)
+        else:
+            refusal = read(limit_reached, user.id, site().checks_at_once, daily_pages)
         return with_refusal(bar, describe_refusal(refusal))
     if bar.action is BarAction.CHECK and not site().source.is_billed:
         # Joining would not keep the check running for a user who has no pages left.
@@ -49,5 +56,6 @@ def within_limits(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
         bar.action is BarAction.STOP and page.waiting.reason is WaitReason.DAILY_ALLOWANCE
     )
     if cannot_read_all or own_check_waits:
-        return bar.with_details(read(describe_next_check, user.id, daily_pages))
+        next_check = outsiders_refusal() or read(describe_next_check, user.id, daily_pages)
+        return bar.with_details(next_check)
     return bar

@@ -68,6 +68,7 @@ from web.rendering.formatting import (
     video_address,
 )
 from web.rendering.next_check import next_check, next_check_of_list, next_check_of_page
+from web.rendering.outsiders import outsiders_refusal
 
 ARCHIVE = _("Google’s public ad archive (the Ads Transparency Center)")
 EMULATOR = _("an emulator of Google’s public ad archive (the Ads Transparency Center)")
@@ -107,6 +108,7 @@ def install(app: Flask) -> None:
         first_checks_of=first_checks_of,
         watch_limit=watch_limit,
         allowance_refusal=allowance_refusal,
+        outsiders_refusal=outsiders_refusal,
         quote_for=estimate_check_cost,
         quote_for_retry=estimate_retry_cost,
         quote_for_list=estimate_list_cost,

@@ -8,9 +8,11 @@ plan renews or grows. A new API key means a new account, and resets everything.
 *Automatic checks* (scheduled updates for watches, lists and brand alerts) may use only part of the
 plan. That part is fixed at the start of a period: granting 80% of the remainder every day would add
 up to nearly everything, and leave nothing for users' own look-ups in the last days.
+
+The look-ups of *outsiders*, the users outside the team, have a limit too; see `billing.outsiders`.
 """
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from datetime import UTC, date, datetime, time, timedelta
 from enum import StrEnum
 from hashlib import sha256
@@ -19,7 +21,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.formatting import _, day, format_moment
-from ppcfetch.infrastructure.database.facts import delete_fact, write_fact
+from ppcfetch.infrastructure.database.facts import delete_fact, upsert_fact_sql, write_fact
 from ppcfetch.infrastructure.database.sql import run_sql
 
 _AUTOMATIC_FRACTION = 0.8
@@ -34,6 +36,10 @@ _HOURLY_LIMIT_DELAY = timedelta(minutes=10)
 _KEY_HASH_LENGTH = 16
 _COUNT_TOLERANCE = 10
 """Providers count approximately, so only a larger rise in searches left starts a new period."""
+_OUTSIDERS_SQL = t"""
+    coalesce((SELECT CAST(value AS bigint) FROM facts WHERE name = 'searches of outsiders'), 0)
+"""
+"""A count, and not a sum of `spending`, which forgets whose searches a deleted account has sent."""
 
 
 class QuotaPause(StrEnum):
@@ -76,6 +82,8 @@ class Quota:
     """Whether the provider sells another month as soon as the searches are used up."""
     poll_error: str | None = None
     """Why the last poll of the account has failed, if it has."""
+    outsiders: int = 0
+    """The number of searches that the look-ups of outsiders have used in this period."""
 
     @property
     def days_left(self) -> float:
@@ -99,6 +107,13 @@ class Quota:
     def automatic_per_month(self) -> float:
         """How many searches automatic checks get in a whole period."""
         return (self.per_month or self.left_at_start) * _AUTOMATIC_FRACTION
+
+    @property
+    def outsiders_left(self) -> int:
+        """How many searches the look-ups of outsiders may still use in this period."""
+        # They may have used at most half as many as are left afterwards. Of 250 searches they get
+        # 83, which leaves 167. So each search needs three: itself, and two that stay in the plan.
+        return max((self.searches_left - 2 * self.outsiders) // 3, 0)
 
     @property
     def is_low(self) -> bool:
@@ -159,6 +174,15 @@ class Quota:
                 when = self._describe_renewal() or _("on {}").format(day(self.ends_at))
                 return template.format(when)
 
+    def describe_outsiders_renewal(self) -> str:
+        """Say when outsiders who are at their limit get searches again, such as "on 1 Dec"."""
+        if renewal := self._describe_renewal():
+            return renewal
+        # A new period alone would not help: without a renewal, it has the same few searches.
+        if not replace(self, outsiders=0).outsiders_left:
+            return _("when searches are added")
+        return _("on {}").format(day(self.ends_at))
+
     def _describe_renewal(self) -> str | None:
         if self.renews_on is None:
             return None
@@ -170,7 +194,8 @@ def read_quota(connection: Connection) -> Quota | None:
     # The table has one row while a provider is in use, and otherwise none.
     query = t"""
         SELECT *, clock_timestamp() AS now,
-            (SELECT value FROM facts WHERE name = 'account error') AS poll_error
+            (SELECT value FROM facts WHERE name = 'account error') AS poll_error,
+            {_OUTSIDERS_SQL} AS outsiders
         FROM quota
     """
     row = run_sql(connection, query).one_or_none()
@@ -257,12 +282,17 @@ def record_provider_account(connection: Connection, account: ProviderAccount) ->
         _begin_period(connection, quota.now, renews_on)
     else:
         # Failed searches are free, although they were counted when they were sent. So cap the
-        # automatic searches at what the whole plan has really used in this period.
+        # automatic searches, and those of outsiders, at what the whole plan has really used in this
+        # period.
         refund_failed_searches = t"""
             UPDATE quota
             SET automatic = least(automatic, greatest(left_at_start - searches_left, 0))
         """
         run_sql(connection, refund_failed_searches)
+        select_excess = t"SELECT {_OUTSIDERS_SQL} - (left_at_start - searches_left) FROM quota"
+        excess = run_sql(connection, select_excess).scalar() or 0
+        if excess > 0:
+            count_outsiders_searches(connection, -excess)
 
 
 def _begin_period(connection: Connection, now: datetime, renews_on: date | None) -> None:
@@ -281,6 +311,7 @@ def _begin_period(connection: Connection, now: datetime, renews_on: date | None)
     # searches anew. Until then, domains keep the longer check intervals that fitted the old shares,
     # or a rarely checked domain would look as if its checks had stopped.
     delete_fact(connection, "shares")
+    delete_fact(connection, "searches of outsiders")
 
 
 def _plausible_renewal_date(account: ProviderAccount, *, today: date) -> date | None:
@@ -305,6 +336,15 @@ def count_searches(connection: Connection, searches: int, *, is_automatic: bool)
         WHERE searches_left > 0 OR {searches} < 0
     """
     return bool(run_sql(connection, statement).rowcount)
+
+
+def count_outsiders_searches(connection: Connection, searches: int) -> None:
+    """Count searches against the limit of outsiders, or refund them if negative.
+
+    The caller must have locked the row of `quota`.
+    """
+    total = t"CAST(greatest({_OUTSIDERS_SQL} + {searches}, 0) AS text)"
+    run_sql(connection, upsert_fact_sql(t"'searches of outsiders'", total))
 
 
 def record_provider_refusal(

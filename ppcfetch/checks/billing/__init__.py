@@ -7,7 +7,8 @@ Without a provider, users pay with a daily allowance of pages instead.
 - What it costs: `price`, from `domain_size` and `page_count`. `total_cost` adds up the prices of
   many domains, and `schedule_price` has the estimates for watched domains.
 - What a user may spend: `allowance` in searches, and `user_limits` in pages and concurrent checks.
-  `charges` lists what counts against a user's pages.
+  `charges` lists what counts against a user's pages. `outsiders` limits all users outside the team
+  together.
 - Who pays: `agreement` stores the payer, and `handover` divides the pages between two users.
 
 A single request asks `steps` when its check is started, joined, continued or passed on. Requests

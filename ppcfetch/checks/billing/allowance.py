@@ -3,7 +3,7 @@
 Say the plan has 5,000 searches a month. If the site sets a daily allowance, that limits everything
 that Ada spends. If it does not, her small checks are unlimited, but unless she is an operator, she
 may agree to only 500 searches a month for large ones. In both cases her scheduled work has its own
-share of the plan.
+share of the plan. If she is outside the team, the joint limit in `outsiders` applies as well.
 
 To tell these apart, the table `spending` records each search with a *purpose*:
 
@@ -19,6 +19,7 @@ from datetime import timedelta
 from sqlalchemy import Connection
 
 from ppcfetch.archive.postgres.quota import Quota
+from ppcfetch.checks.billing.outsiders import is_limited_outsider
 from ppcfetch.errors import WaitReason
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -56,6 +57,8 @@ class Allowance:
     """
     automatic: int | None = None
     """The searches left in this billing period for the user's watches, lists and alerts."""
+    outsiders: int | None = None
+    """The searches that all users outside the team have left for look-ups, if the user is one."""
 
     def left(self, ordinary: int = 0) -> int | None:
         """Return how many searches the user can spend on one check; None for no limit.
@@ -63,12 +66,16 @@ class Allowance:
         `ordinary` is how many searches the check has left within its default ceiling. They do not
         count against `agreed`.
         """
-        if self.agreed is None:
-            return self.today
-        return self.agreed + max(ordinary, 0)
+        limits = [self.today, self.outsiders]
+        if self.agreed is not None:
+            limits.append(self.agreed + max(ordinary, 0))
+        return min((limit for limit in limits if limit is not None), default=None)
 
     def limit_reached(self, purpose: str, searches: int) -> WaitReason | None:
-        """Return the first limit that these searches would exceed, or None."""
+        """Return the first limit for which these searches would have to wait, or None.
+
+        No job waits for `outsiders`: `meter` ends it instead.
+        """
         limits = [(self.today, WaitReason.DAILY_ALLOWANCE)]
         if purpose == "agreed":
             limits.append((self.agreed, WaitReason.MONTHLY_ALLOWANCE))
@@ -116,11 +123,13 @@ def read_allowance(
     used = run_sql(connection, sum_spending).one()
     max_agreed = (quota.per_month or quota.left_at_start) // _AGREED_PLAN_DIVISOR
 
-    today = agreed = automatic = None
+    today = agreed = automatic = outsiders = None
     if per_day is not None:
         today = max(per_day - used.today, 0)
     if not per_day and not used.is_operator:
         agreed = max(max_agreed - used.agreed, 0)
     if used.share is not None:
         automatic = max(int(used.share) - used.automatic, 0)
-    return Allowance(today, agreed, automatic)
+    if is_limited_outsider(connection, user_id, per_day):
+        outsiders = quota.outsiders_left
+    return Allowance(today, agreed, automatic, outsiders)

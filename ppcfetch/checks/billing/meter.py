@@ -5,6 +5,7 @@ Say a worker is about to fetch page 21 of Ada's check. The provider's client fir
 
 - the job's *ceiling*, the most searches that the job may spend;
 - the allowance of the *payer*, here Ada, the user who is charged;
+- if Ada is outside the team, the limit that she shares with the other `outsiders`;
 - the provider's hourly limit, and the plan that the site has bought.
 
 If it fits, it is counted and then sent, so a crash or timeout leaves nothing uncounted. Only a
@@ -14,7 +15,7 @@ request that was certainly free is refunded. `allowance` explains the *purpose* 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from functools import partial
 from typing import Any
@@ -22,9 +23,17 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.archive.pace import RATE_LIMITED_PREFIX, PaceLimits
-from ppcfetch.archive.postgres.quota import count_searches, read_quota
+from ppcfetch.archive.postgres.quota import (
+    Quota,
+    count_outsiders_searches,
+    count_searches,
+    read_quota,
+)
 from ppcfetch.checks.billing.allowance import PAYER_LIMITS, read_allowance
+from ppcfetch.checks.billing.outsiders import is_limited_outsider
 from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason
+from ppcfetch.checks.lifecycle.postgres.shared_checks import read_shared_checks
+from ppcfetch.checks.lifecycle.shared_check import COMMAND, account_of
 from ppcfetch.checks.permits.front_jobs import ceiling_of_job, is_automatic, urgency_of_job
 from ppcfetch.checks.permits.hourly_limit import read_hourly_usage
 from ppcfetch.checks.permits.rule import Urgency, user_of
@@ -36,12 +45,14 @@ from ppcfetch.errors import (
     DatabaseUnavailable,
     LeaseLost,
     NoPermit,
+    NothingToContinue,
     PlanUsedUp,
     WaitReason,
 )
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.queue.job import Job
+from ppcfetch.verdicts.team import is_in_team
 
 _RETRY_DELAY = timedelta(hours=1)
 """Nothing signals that a used-up allowance has refilled, so the job polls. That costs no search."""
@@ -67,6 +78,8 @@ class _Charge:
 
     user_id: int | None
     purpose: str
+    is_by_outsider: bool = False
+    """Whether it also counts against the joint limit of users outside the team."""
 
 
 class Meter:
@@ -95,9 +108,9 @@ class Meter:
     def pay(self, searches: int) -> Callable[[], None]:
         """Count a request that is about to be sent; return a function that refunds it.
 
-        Raises: AgreementNeeded or CeilingReached at the job's ceiling; NoPermit or
-        ArchiveThrottled at the hourly limit; AllowanceUsed, PlanUsedUp,
-        LeaseLost, DatabaseUnavailable.
+        Raises: AgreementNeeded or CeilingReached at the job's ceiling; AgreementNeeded at the
+        limit of outsiders; NoPermit or ArchiveThrottled at the hourly limit; AllowanceUsed,
+        PlanUsedUp, LeaseLost, DatabaseUnavailable.
         """
         call = _CURRENT_CALL.get()
         job = call.job
@@ -109,6 +122,8 @@ class Meter:
             automatic = charge.purpose == "automatic"
             if not count_searches(connection, searches, is_automatic=automatic):
                 raise PlanUsedUp("the plan has no searches left")
+            if charge.is_by_outsider:
+                count_outsiders_searches(connection, searches)
             _add_job_searches(connection, job.id, searches)
             insert_spending = t"""
                 INSERT INTO spending (sent_at, user_id, domain, purpose, searches)
@@ -121,7 +136,7 @@ class Meter:
             """
             spending_id = run_sql(connection, insert_spending).scalar_one()
         call.searches += searches
-        return partial(self._refund, job.id, spending_id, searches, automatic=automatic)
+        return partial(self._refund, job.id, spending_id, searches, charge)
 
     def _authorise(
         self, connection: Connection, job: Job, job_row: Row[Any], searches: int
@@ -142,13 +157,32 @@ class Meter:
 
         # Serialises payments, so that two jobs cannot both take a user's or an hour's last search.
         run_sql(connection, t"SELECT FROM quota FOR UPDATE")
-        self._require_allowance(connection, charge, searches)
-        return charge
-
-    def _require_allowance(self, connection: Connection, charge: _Charge, searches: int) -> None:
         quota = read_quota(connection)
         if quota is None:
-            return
+            return charge
+        if self._is_outsiders_look_up(connection, job_row, charge):
+            if searches <= quota.outsiders_left:
+                charge = replace(charge, is_by_outsider=True)
+            elif other_charge := _find_other_charge(connection, job_row, charge.purpose):
+                charge = other_charge
+            else:
+                raise _outsiders_error(job_row)
+        self._require_allowance(connection, quota, charge, searches)
+        return charge
+
+    def _is_outsiders_look_up(
+        self, connection: Connection, job_row: Row[Any], charge: _Charge
+    ) -> bool:
+        if charge.purpose == "automatic":
+            return False
+        is_command = charge.user_id is None and not _is_payer_gone(connection, job_row, None)
+        if is_command:
+            return False
+        return is_limited_outsider(connection, charge.user_id, self._daily_allowance)
+
+    def _require_allowance(
+        self, connection: Connection, quota: Quota, charge: _Charge, searches: int
+    ) -> None:
         if quota.hold():
             # The provider allows nobody to search now. The job should keep its place in the queue
             # for permits, rather than be postponed for its payer.
@@ -190,7 +224,7 @@ class Meter:
             return "agreed"  # Beyond the default ceiling, somebody has accepted the cost.
         return "ordinary"
 
-    def _refund(self, job_id: int, spending_id: int, searches: int, *, automatic: bool) -> None:
+    def _refund(self, job_id: int, spending_id: int, searches: int, charge: _Charge) -> None:
         with (
             suppress(DatabaseUnavailable),
             translate_db_errors(),
@@ -198,14 +232,16 @@ class Meter:
         ):
             _add_job_searches(connection, job_id, -searches)
             run_sql(connection, t"DELETE FROM spending WHERE id = {spending_id}")
-            count_searches(connection, -searches, is_automatic=automatic)
+            count_searches(connection, -searches, is_automatic=charge.purpose == "automatic")
+            if charge.is_by_outsider:
+                count_outsiders_searches(connection, -searches)
 
 
 def _lock_job(connection: Connection, job: Job) -> Row[Any]:
-    """Lock a job and return its row. `reason` and `asked_by` are null unless it is a check."""
+    """Lock a job and return its row. The columns of `fetches` are null unless it is a check."""
     lock_job = t"""
         SELECT searches, max_searches, requester, pool, payer, reason, asked_by,
-            jobs.pages, jobs.kind,
+            jobs.pages, jobs.kind, fetches.id AS check_id,
             coalesce(task ->> 'domain', task ->> 'advertiser') AS domain,
             ARRAY(SELECT user_id FROM followers WHERE fetch_id = fetches.id) AS followers
         FROM jobs
@@ -220,6 +256,50 @@ def _lock_job(connection: Connection, job: Job) -> Row[Any]:
     if job_row is None:
         raise LeaseLost(f"job {job.id} has been leased again or cancelled")
     return job_row
+
+
+def _find_other_charge(connection: Connection, job_row: Row[Any], purpose: str) -> _Charge | None:
+    """Return who else pays for a search of an outsider's check; None if nobody does.
+
+    The team must not wait for the limit of outsiders. So a colleague, a command or a watch that
+    wants the same check pays for it, but beyond the default ceiling only after agreeing.
+    """
+    if job_row.check_id is None:
+        return None
+    [check] = read_shared_checks(connection, [job_row.check_id], with_ended=True)
+    requesters = check.known_requesters()
+    if check.visitor:  # Without this check, the visit would have started one.
+        requesters.append(check.visitor)
+    # Only the scheduler knows whether the check fits the share of a watcher who has joined it.
+    accounts = [account_of(name) for name in requesters if not name.startswith("schedule:")]
+    if purpose == "agreed":
+        accounts = list(check.agreed_accounts)
+
+    if COMMAND in accounts:
+        return _Charge(None, purpose)
+    select_member = t"""
+        SELECT min(id) FROM users
+        WHERE id = ANY(CAST({[int(account) for account in accounts]} AS bigint[]))
+            AND {is_in_team(t"users.id")}
+    """
+    if member_id := run_sql(connection, select_member).scalar():
+        return _Charge(member_id, purpose)
+
+    is_wanted_by_watch = job_row.reason == CheckReason.SCHEDULE and check.queued_by in requesters
+    if is_wanted_by_watch and purpose == "ordinary":  # The outsider had taken it over.
+        return _Charge(job_row.asked_by, "automatic")
+    return None
+
+
+def _outsiders_error(job_row: Row[Any]) -> AgreementNeeded:
+    """Return the error that ends a job at the limit of outsiders.
+
+    The job does not wait, because waiting jobs would use up the next period's searches at once.
+    """
+    message = "users outside the team have reached their joint limit of searches"
+    if job_row.check_id is None or not job_row.pages:
+        return NothingToContinue(message)
+    return AgreementNeeded(f"{message}: the rest is read when a colleague asks for it")
 
 
 def _add_job_searches(connection: Connection, job_id: int, searches: int) -> None:

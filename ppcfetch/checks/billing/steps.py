@@ -22,12 +22,13 @@ from ppcfetch.checks.billing.agreement import (
 )
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.billing.handover import charge_remaining_pages, hand_over, record_allowance
+from ppcfetch.checks.billing.outsiders import describe_outsiders_limit
 from ppcfetch.checks.billing.price import CheckPrice
 from ppcfetch.checks.billing.user_limits import (
     BudgetUsed,
     checks_left,
+    concurrency_refusal,
     describe_next_check,
-    limit_reached,
     require_allowance,
 )
 from ppcfetch.checks.lifecycle.check import Check, CheckReason
@@ -140,8 +141,7 @@ def grant_extension(
         return None
     if request.read_all is ReadAll.IF_FREE and quota is not None:
         return None
-    limits = request.limits
-    refusal = limit_reached(connection, request.asked_by, limits.at_once, pages_per_day=None)
+    refusal = concurrency_refusal(connection, request.asked_by, request.limits.at_once)
     if refusal:
         raise refusal
     if quota is None:
@@ -209,6 +209,9 @@ def bill_successor(connection: Connection, remaining: SharedCheck, payer: NewPay
 
 
 def _allowance_error(connection: Connection, request: CheckRequest, allowance: int) -> BudgetUsed:
+    user_id, per_day = request.asked_by, request.limits.pages_per_day
+    if message := describe_outsiders_limit(connection, user_id, per_day):
+        return BudgetUsed(message)
     template = _("Your allowance has {} searches left, too few for this check.")
-    next_check = describe_next_check(connection, request.asked_by, request.limits.pages_per_day)
+    next_check = describe_next_check(connection, user_id, per_day)
     return BudgetUsed(f"{template.format(number(allowance))} {next_check}".rstrip())

@@ -3,6 +3,7 @@
 Say the site allows each user 200 pages of the ad archive in 24 hours (the *daily allowance*), and
 three checks at once. If Ada has used her 200 pages, her next check is refused, and she is told when
 enough of them will be a day old. If three of her checks are running, she has to wait for one.
+If she is outside the team, the joint limit in `outsiders` can refuse her check too.
 
 A *charge* is a number of pages with the time from which they count. `charges` has the rules for
 them. This module sums a user's charges for three purposes:
@@ -22,6 +23,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.billing.charges import charges_sql
+from ppcfetch.checks.billing.outsiders import describe_outsiders_limit
 from ppcfetch.checks.lifecycle.request import TooManyActive
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, format_moment, plural
@@ -68,6 +70,17 @@ def checks_left(connection: Connection, user_id: int | None, per_day: int | None
         return None
     used: int = run_sql(connection, pages_used_sql(user_id, per_day)).one().pages
     return max(0, per_day - used)
+
+
+def require_outsiders_left(
+    connection: Connection, user_id: int | None, per_day: int | None
+) -> None:
+    """Raise BudgetUsed if the user is outside the team, and the outsiders have no searches left.
+
+    Call this before every look-up, but not before automatic work.
+    """
+    if message := describe_outsiders_limit(connection, user_id, per_day):
+        raise BudgetUsed(message)
 
 
 def require_allowance(connection: Connection, user_id: int | None, per_day: int | None) -> None:
@@ -151,9 +164,17 @@ def limit_reached(
     `at_once` is the limit of concurrent checks.
     """
     try:
+        require_outsiders_left(connection, user_id, pages_per_day)
         require_allowance(connection, user_id, pages_per_day)
     except BudgetUsed as error:
         return error
+    return concurrency_refusal(connection, user_id, at_once)
+
+
+def concurrency_refusal(
+    connection: Connection, user_id: int | None, at_once: int | None
+) -> TooManyActive | None:
+    """Return an error if a user already runs `at_once` checks, or else None."""
     if at_once is None or user_id is None:
         return None
     active = _count_active_checks(connection, user_id)

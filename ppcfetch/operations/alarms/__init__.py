@@ -42,6 +42,7 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
     has_automatic_backups: bool = False,
     every: timedelta | None = None,
     https_address: str | None = None,
+    pages_per_day: int | None = None,
 ) -> dict[str, Cause]:
     """Return the function that detects each alarm's problem, keyed by alarm name.
 
@@ -51,6 +52,7 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
         folder: the embedded database's directory; an external server's free space is unknown.
         has_automatic_backups: whether `ppcfetch up` runs, which makes backups by itself.
         every: the check interval of watched domains.
+        pages_per_day: each user's daily allowance.
     """
     inspector = RedisInspector(redis, Keys())
     ledger = Ledger(partial(read_ledger_snapshot, engine, redis))
@@ -79,6 +81,7 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
         ),
         "archive_away": partial(archive.unreachable_archive, engine, inspector, egresses),
         "plan_low": partial(provider_problem, archive.is_quota_low),
+        "outsiders_at_limit": partial(archive.outsiders_at_limit, engine, pages_per_day),
         "provider_refuses": partial(provider_problem, archive.is_account_unusable, lease),
         "archive_changed": partial(archive.changed_archive, engine),
         "wrong_source": partial(archive.wrong_source, engine, lease),

@@ -13,6 +13,9 @@ from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
+from ppcfetch.checks.billing.outsiders import limits_outsiders
+from ppcfetch.formatting import plural
+from ppcfetch.guests import is_recorded_as_public
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.alarms.problem import AlarmProblem
@@ -91,6 +94,26 @@ def is_quota_low(quota: Quota) -> bool:
 def is_account_unusable(quota: Quota) -> bool:
     """Return whether the provider refuses the key, or its account cannot be read."""
     return quota.hold() in {QuotaPause.KEY, QuotaPause.UNREAD}
+
+
+def outsiders_at_limit(engine: Engine, pages_per_day: int | None) -> AlarmProblem | None:
+    """Report that users outside the team have spent all the searches that they may."""
+    with translate_db_errors(), engine.connect() as connection:
+        quota = read_quota(connection)
+        # A site without active outsiders needs only the alarm about a low plan.
+        if quota is None or not quota.outsiders or quota.outsiders_left:
+            return None
+        if not limits_outsiders(connection, pages_per_day):
+            return None
+        is_public = is_recorded_as_public(connection)
+    advice = "if some of them are your staff, run ppcfetch user colleague EMAIL"
+    if is_public:
+        advice = "set PPCFETCH_PAGES_PER_DAY, which replaces this limit on a public site"
+    spent = plural(quota.outsiders, "{} search", "{} searches")
+    return AlarmProblem(
+        f"users outside the team have reached their limit after {spent}, and can start checks"
+        f" again {quota.describe_outsiders_renewal()}; {advice}, or choose a larger plan"
+    )
 
 
 def changed_archive(engine: Engine) -> AlarmProblem | None:

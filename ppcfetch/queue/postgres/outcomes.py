@@ -149,7 +149,7 @@ def _row_change(outcome: Outcome) -> _RowChange:
             return requeue(delay=delay, attempts=1, error=error, reason=reason)
         case Stopped(error) | Postpone(error=error, needs_consent=True):
             # Waiting would not help: the job may spend no more unless a user agrees.
-            return _RowChange(JobState.CANCELLED, error=error, needs_consent=True)
+            return _RowChange(JobState.CANCELLED, error=error, needs_consent=outcome.needs_consent)
         case Postpone(delay, error, reason=reason):
             return requeue(delay=delay, error=error, reason=reason)
         case WaitForPermit(checkpoint):

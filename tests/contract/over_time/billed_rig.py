@@ -86,7 +86,7 @@ class ChangingProvider(InProcess):
 
 
 class BilledSite:
-    """The product with a provider, and Ada who uses it."""
+    """The product with a provider, and Ada, a colleague who uses it."""
 
     def __init__(self, product, source="serpapi", settings=(), *, start=START, **plan):
         product.begin()
@@ -110,7 +110,7 @@ class BilledSite:
         )
         for limiter in self.site.app.extensions["limiter"]:
             limiter.enabled = False  # they count real minutes
-        self.ada = Person(self.site, "ada", operator=False)
+        self.ada = Person(self.site, "ada", operator=False, colleague=True)
 
     def start(self, **settings):
         """Start the worker, which reads the account at once."""
@@ -211,6 +211,7 @@ class BilledSite:
             lease=settings.limits.lease,
             egresses=settings.egresses,
             every=settings.schedule_every,
+            pages_per_day=settings.pages_per_day,
         )
         names = set(names) - skippable_alarms(self.worker.engine)
         return {name: problem.message for name in names if (problem := found[name]())}

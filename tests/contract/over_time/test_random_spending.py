@@ -2,7 +2,8 @@
 
 Nothing is billed beyond what was shown, and every watch is on time or its watcher has been told.
 A first check goes beyond a look-up only for a watcher who has sent a form with its price, and a
-stopped check holds up no watcher who has searches for a short one.
+stopped check holds up no watcher who has searches for a short one. Users outside the team keep
+to their joint limit, and the team never waits for it.
 
 With `MONTHS=0:100`, `.venv/bin/pytest` runs a hundred seeds of this file.
 """
@@ -23,6 +24,7 @@ from ppcfetch.checks.lifecycle.request import CheckRequest, ReadAll
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnavailable
 from tests.contract.over_time.billed_rig import DAY, HOUR
+from tests.contract.over_time.guests import Guests
 from tests.contract.over_time.shops import Account
 from tests.contract.over_time.year.installation import Person
 from tests.support.archives.sources import set_plan
@@ -92,7 +94,9 @@ class Months:
         site.site.services.watches.add(self.ben.id, DomainName(STEADY))
         self.ceilings, self.billed, self.bills = {}, Counter(), []
         self.by_check, self.watchers = Counter(), {**self.people, "ben": self.ben}
-        self.agreed = set()
+        self.agreed, self.guests = set(), None
+        if plan < 1000:  # They would not get near the limit of a large plan.
+            self.guests = Guests(site, seed)
         site.shops["large.example"], self.largest["large.example"] = [Account(600, 20)], 600
         self.people["mallory"].post("/watch", domains="large.example")
         if per_day:
@@ -129,6 +133,8 @@ class Months:
     def count_by_job(self):
         def counted(walk, run):
             job, before = run.lease.job, self.site.billed
+            if job.subject.startswith("guest-"):  # No guest is shown a price.
+                self.ceilings[job.id] = ORDINARY
             if job.id not in self.ceilings:  # scheduled
                 self.ceilings[job.id] = self.scheduled(job)
             try:
@@ -150,7 +156,10 @@ class Months:
         beyond = min(searches, max(self.by_check[check] + searches - ORDINARY, 0))
         self.billed[job.id] += searches
         self.by_check[check] += searches
-        [person] = [name for name, one in self.watchers.items() if one.id == payer]
+        person = next((name for name, one in self.watchers.items() if one.id == payer), "guest")
+        assert person != "guest" or job.subject.startswith("guest-")
+        if self.guests:
+            self.guests.note_bill(job, searches)
         period = self.site.quota.began_at
         self.bills.append((person, self.site.now, period, searches, 0 if is_automatic else beyond))
         assert self.billed[job.id] <= self.ceilings[job.id], f"{job.subject} passed its ceiling"
@@ -291,6 +300,10 @@ class Months:
             for _ in range(2):
                 self.act()
                 self.work()
+            if self.guests:
+                self.guests.act()
+                self.work()
+                self.guests.judge_team(ORDINARY)
             site.worker.passes(STEP)
             site.read_account()
             if self.per_day and step == 1:
@@ -372,5 +385,6 @@ def test_nothing_is_billed_beyond_what_was_shown_and_no_watch_stops_in_silence(s
     months.live(days)
 
     months.judge_allowances()
+    assert plan > 100 or months.guests.refusals
     assert max(months.by_check.values()) > ORDINARY
     assert sum(bill[0] == "ben" for bill in months.bills) >= days // 5

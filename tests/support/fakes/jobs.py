@@ -217,7 +217,7 @@ class FakeJobs(Tables):
             delay = outcome.delay
         if isinstance(outcome, RetryLater | Postpone | Stopped | Dead):
             row.change(error=outcome.error, wait_reason=getattr(outcome, "reason", None))
-        row.at_ceiling = isinstance(outcome, Stopped)
+        row.at_ceiling = isinstance(outcome, Stopped) and outcome.needs_consent
         if isinstance(outcome, RetryLater):
             row.change(attempts=row.job.attempts + 1)
         if isinstance(outcome, Spill):

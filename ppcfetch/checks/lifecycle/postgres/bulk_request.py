@@ -21,7 +21,12 @@ from ppcfetch.checks.billing.handover import record_allowance
 from ppcfetch.checks.billing.price import CheckPrice, price_check
 from ppcfetch.checks.billing.schedule_price import price_short_check
 from ppcfetch.checks.billing.steps import Extension
-from ppcfetch.checks.billing.user_limits import BudgetUsed, checks_left, require_allowance
+from ppcfetch.checks.billing.user_limits import (
+    BudgetUsed,
+    checks_left,
+    require_allowance,
+    require_outsiders_left,
+)
 from ppcfetch.checks.lifecycle.check import (
     IN_THE_FUTURE,
     Check,
@@ -138,6 +143,8 @@ class BulkChecks:
 
             # Create as many checks as the user's daily allowance covers, at one page each.
             unchecked = classified.unchecked
+            if unchecked and options.reason is not CheckReason.SCHEDULE:
+                require_outsiders_left(connection, options.asked_by, options.pages_per_day)
             if unchecked:
                 require_allowance(connection, options.asked_by, options.pages_per_day)
             max_count = checks_left(connection, options.asked_by, options.pages_per_day)

@@ -17,7 +17,11 @@ from typing import Any
 from sqlalchemy import Connection, Row
 
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
-from ppcfetch.checks.billing.user_limits import limit_reached, waits_for_other_payer
+from ppcfetch.checks.billing.user_limits import (
+    concurrency_refusal,
+    limit_reached,
+    waits_for_other_payer,
+)
 from ppcfetch.checks.lifecycle.check import Check, CheckReason
 from ppcfetch.checks.lifecycle.postgres.requesters import add_requester, is_requester
 from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
@@ -84,7 +88,7 @@ def promotion_refusal(
     if user_id is not None and waits_for_other_payer(connection, check_id, user_id):
         # The user would take over a check that another payer's limit has blocked. That always
         # needs a free slot for a concurrent check.
-        return limit_reached(connection, user_id, limits.at_once, pages_per_day=None)
+        return concurrency_refusal(connection, user_id, limits.at_once)
     return None
 
 

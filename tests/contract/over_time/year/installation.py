@@ -109,13 +109,14 @@ WHERE waiting_since >= next_at RETURNING id
 class Person:
     """Somebody with a browser and an API key."""
 
-    def __init__(self, site, name, *, operator):
+    def __init__(self, site, name, *, operator, colleague=False):
         self.site, self.email = site, f"{name}@year.example"
         [(self.id,)] = site.run(
-            "INSERT INTO users (email, password_hash, operator) VALUES (:email, 'x', :operator)"
-            " RETURNING id",
+            "INSERT INTO users (email, password_hash, operator, colleague)"
+            " VALUES (:email, 'x', :operator, :colleague) RETURNING id",
             email=self.email,
             operator=operator,
+            colleague=colleague,
         )
         self.key = site.services.keys.create(self.id, "year", may_request=True)
         self.sign_in()

@@ -1,0 +1,82 @@
+"""Keep users outside the team from emptying the plan that the site has bought from a provider.
+
+An agency has 250 searches a month and invites a freelancer, who opens 14 large domains. Without a
+limit, the agency's own staff would then wait for the plan to renew. So the look-ups of all
+*outsiders*, the users who are neither operators nor colleagues, may together spend at most half as
+many searches as the plan has left: here 83. A limit for each user would fail against somebody with
+several accounts.
+
+A *look-up* is here every search that is not automatic, so it includes the checks of lists, the API
+and assistants. Watches keep their shares. A public site buys its plan for outsiders, so there a
+daily allowance replaces this limit.
+
+`Quota` has the count, `user_limits` refuses new requests, and `meter` ends the running jobs.
+`per_day` is always the daily allowance, or None if the site has none.
+"""
+
+from string.templatelib import Template
+
+from sqlalchemy import Connection
+
+from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.formatting import _
+from ppcfetch.guests import IS_PUBLIC_SQL
+from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.verdicts.team import is_in_team
+
+
+def limits_outsiders(connection: Connection, per_day: int | None) -> bool:
+    """Return whether the site applies this limit."""
+    return bool(run_sql(connection, t"SELECT {_limits_outsiders_sql(per_day)}").scalar())
+
+
+def is_limited_outsider(connection: Connection, user_id: int | None, per_day: int | None) -> bool:
+    """Return whether this limit applies to a user. It does to a deleted user, whose ID is None."""
+    query = t"SELECT {_limits_outsiders_sql(per_day)} AND NOT {is_in_team(t'{user_id}')}"
+    return bool(run_sql(connection, query).scalar())
+
+
+def describe_outsiders_limit(
+    connection: Connection, user_id: int | None, per_day: int | None
+) -> str:
+    """Say that this limit bars a user from look-ups, and until when; "" if it does not.
+
+    A command, whose `user_id` is None, is never barred.
+    """
+    if user_id is None or not is_limited_outsider(connection, user_id, per_day):
+        return ""
+    quota = read_quota(connection)
+    if quota is None or quota.outsiders_left:
+        return ""
+    template = _(
+        "Users outside the team have reached their joint limit of searches. They can start checks"
+        " again {}."
+    )
+    return template.format(quota.describe_outsiders_renewal())
+
+
+def keep_as_payer(connection: Connection, user_id: int) -> None:
+    """Name an outsider whose account is about to be deleted as the payer of their active checks.
+
+    The checks of a shared list outlive its owner. Without a user, they would look like an
+    operator's import, which has no limit.
+    """
+    name_payer = t"""
+        WITH locked_jobs AS (
+            SELECT jobs.id FROM fetches JOIN jobs ON jobs.id = fetches.job_id
+            WHERE asked_by = {user_id} AND fetches.state = 'active' AND reason <> 'schedule'
+                AND payer IS NULL AND EXISTS (SELECT FROM quota) AND NOT {is_in_team(user_id)}
+            ORDER BY jobs.id
+            FOR UPDATE OF jobs
+        )
+        UPDATE jobs SET payer = {str(user_id)} WHERE id = ANY(ARRAY(SELECT id FROM locked_jobs))
+    """
+    run_sql(connection, name_payer)
+
+
+def _limits_outsiders_sql(per_day: int | None) -> Template:
+    # `ends_at` is null until the provider has said how many searches are left.
+    has_plan = t"EXISTS (SELECT FROM quota WHERE ends_at IS NOT NULL)"
+    if per_day is None:
+        return has_plan
+    return t"({has_plan} AND NOT {IS_PUBLIC_SQL})"
