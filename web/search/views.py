@@ -36,7 +36,7 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.formatting import _, plural, sanitise_text
+from ppcfetch.formatting import _, number, plural, sanitise_text
 from ppcfetch.lists.search import search_for
 from web.domain_page.facets import FacetGroup, Option
 from web.domain_page.redirects import with_subdomain_note
@@ -255,7 +255,7 @@ def _render_results(
         archive=name_search_section(results.search),
         offered_domain=offered_domain,
         domain_error=domain_error,
-        heading=_heading(hits),
+        heading=_heading(results),
         facets=_facets(hits, results.search, namesakes),
         twins=namesakes,  # the names to show for advertisers that share a name
         filters=_active_filters(results.search),
@@ -270,7 +270,10 @@ def _render_results(
     )
 
 
-def _heading(hits: AdHits) -> str:
+def _heading(results: Results) -> str:
+    hits = results.ads
+    if results.stored_ads:
+        return _("{} of {}").format(number(hits.count), count_ads(results.stored_ads))
     if hits.is_cut:  # The search stopped at its limit, so more ads may match.
         return _("At least {}").format(count_ads(hits.count))
     return count_ads(hits.count)

@@ -25,9 +25,10 @@ from ppcfetch.catalogue.search.signs import signs_in
 from ppcfetch.catalogue.search.spelling import correct_spelling
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
+from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
-from ppcfetch.formatting import _
+from ppcfetch.formatting import _, number
 from ppcfetch.infrastructure.database.sql import run_sql
 
 MAX_NAME_HITS = 10
@@ -56,6 +57,10 @@ class Results:
     """Messages for the user on input that was not understood, and on why ads may be missing."""
     coverage: tuple[int, int] | None = None
     """(Ads whose text is searchable, all ads) within the filters; None if too many to count."""
+    stored_ads: int | None = None
+    """The number of all stored matches, if a search without words has found only some of them."""
+    only_domain: str | None = None
+    """The domain to which the search is limited, if there is just one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +99,17 @@ def run_search(connection: Connection, search: SearchWords, count: int) -> Resul
         notes.append(
             _("Nothing was searched: add a word, a number, a domain:, an advertiser: or a list:.")
         )
+
+    # Without words or countries, every stored ad matches. But only those with content are found.
+    stored_ads = None
+    has_words = search.phrases or search.excluded or search.signs
+    has_countries = "country" in filters.values or "not_country" in filters.values
+    if coverage and ads.count < coverage[1] and not (has_words or has_countries or ads.is_cut):
+        stored_ads = coverage[1]
+        note = _("Only {} of {} were found, because the others have not been read.")
+        notes.append(note.format(number(ads.count), count_ads(stored_ads)))
+    searched_domains = filters.values.get("domain", ())
+
     return Results(
         search,
         domains=[hit for hit in domains if filters.allows("domain", hit.domain.name)],
@@ -103,6 +119,8 @@ def run_search(connection: Connection, search: SearchWords, count: int) -> Resul
         rephrased=corrected_search,
         notes=notes,
         coverage=coverage,
+        stored_ads=stored_ads,
+        only_domain=searched_domains[0] if len(searched_domains) == 1 else None,
     )
 
 

@@ -100,6 +100,20 @@ def test_nothing_is_dropped_silently(browser, typed, note):
     assert note in " ".join(browser.get("/api/v1/search", query_string={"q": typed}).json["notes"])
 
 
+def test_a_search_for_a_domain_counts_the_ads_that_it_cannot_list(browser):
+    typed = f"domain:{DOMAIN}"
+    page = search(browser, typed)
+    [note] = browser.get("/api/v1/search", query_string={"q": typed}).json["notes"]
+
+    assert '<h2 id="ads">3 of 4 ads</h2>' in page
+    assert f'<a href="/domains/{DOMAIN}/ads">' in page
+    assert note.startswith("Only 3 of 4 ads were found")
+    assert "Only 0 of 1 ad" in search(browser, "domain:named.example")
+    for whole_or_narrowed in (f"domain:{RIVAL}", f"{typed} tents", f"{typed} -tents"):
+        assert "were found, because" not in search(browser, whole_or_narrowed)
+    assert "were found, because" not in search(browser, f"{typed} country:DE")
+
+
 @pytest.mark.quick
 def test_results_say_what_they_rest_on(browser):
     page = search(browser, "bluebird")
