@@ -28,12 +28,12 @@ from ppcfetch.catalogue.views import (
     DomainQuery,
     DomainSummary,
 )
-from ppcfetch.catalogue.words import describe_gaps
+from ppcfetch.catalogue.words import UNKNOWN_FILTER_REFUSAL, describe_gaps
 from ppcfetch.checks.lifecycle.check import Check
 from ppcfetch.checks.lifecycle.postgres.checks import find_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
-from ppcfetch.errors import NotFound
+from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.infrastructure.database.sql import run_sql
 
@@ -100,7 +100,10 @@ class Catalogue:
         return export_ads(self._engine, selection, file_format)
 
     def export_gaps(self, selections: Iterable[ExportSelection]) -> Sequence[str]:
-        """Return warnings about ads that lack the dates or platforms that exports filter by."""
+        """Return warnings about ads that lack the dates or platforms that exports filter by.
+
+        Raises: NotAllowedNow if the platform is known for no ad, so that the file would be empty.
+        """
         ads = known_ads = undated = 0
         for selection in selections:
             if not (selection.period or selection.platform):
@@ -113,6 +116,8 @@ class Catalogue:
                 known_ads += gaps.ads  # Without a platform filter, no ad causes that warning.
             if selection.period:
                 undated += gaps.undated
+        if ads and not known_ads:
+            raise NotAllowedNow(UNKNOWN_FILTER_REFUSAL)
         return describe_gaps(undated, platform=(known_ads, ads))
 
     def progress(self, domain: DomainName) -> DomainPage:

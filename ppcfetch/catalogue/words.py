@@ -46,6 +46,10 @@ MALFORMED_NOTE = _(
     " empty; an ad is left out only if its ID or its domain is wrong."
 )
 """The explanation that is shown when a check has warnings."""
+UNKNOWN_FILTER_REFUSAL = _(
+    "There is no file, because it is not known yet whether any ad matches this filter. Countries"
+    " and platforms can be looked up on the domain’s page."
+)
 POLITICAL_NOTE = _("This is a political advertiser, and political ads are not covered.")
 HIDDEN_ERROR = _("an unexpected error; operators can see it")
 UNREADABLE_ERROR = _("the archive answered in a way that we do not understand yet")

@@ -147,9 +147,9 @@ def export(
         elif list_id is not None:
             domains = services.catalogue.read(domains_of_list, list_id)
             selections = [replace(filters, domain=name) for name in domains]
+        gaps = services.catalogue.export_gaps(selections)  # This may refuse the export.
         _write_ads(services.catalogue, selections, FileFormat(file_format))
-        # Warn of ads that a filter could not decide.
-        for gap in services.catalogue.export_gaps(selections):
+        for gap in gaps:
             click.echo(gap, err=True)
         if every:
             _warn_of_missing_ads(services.catalogue.read(read_partial_domains))

@@ -8,8 +8,9 @@ from flask import Response, request
 
 from ppcfetch.catalogue.cohort import Cohort
 from ppcfetch.catalogue.export import ExportSelection, FileFormat
-from ppcfetch.catalogue.extent import Extent, PartialReason, read_extent
+from ppcfetch.catalogue.extent import PartialReason, read_extent
 from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.words import UNKNOWN_FILTER_REFUSAL
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotAllowedNow
@@ -34,9 +35,18 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
     if query.on:
         raise InvalidFilter(_("A download cannot look back at a past day. Use “from” and “to”."))
     ad_ids = None
-    if query.country or query.place:  # country and landing page are known only for some ads
-        outlines = services().catalogue.domain_page(query, outlined=True).matches.outlines
-        ad_ids = [ad_id for outline in outlines for ad_id in outline.ids]
+    may_lack_matches = False
+    if query.needs_content:  # Country, platform and landing page are known only for some ads.
+        page = services().catalogue.domain_page(query, outlined=True)
+        if domain.advertiser_id and not page.ads:  # Its ads on other domains were not counted.
+            raise NotAllowedNow(UNKNOWN_FILTER_REFUSAL)
+        for facet, (known, total) in page.matches.coverage.items():
+            if getattr(query, facet) and known < total:
+                if not known:
+                    raise NotAllowedNow(UNKNOWN_FILTER_REFUSAL)
+                may_lack_matches = True
+        if query.country or query.place:
+            ad_ids = [ad_id for outline in page.matches.outlines for ad_id in outline.ids]
     ad_query = list_query(query, None)
     cohort = Cohort.parse(request.args)
     if cohort:
@@ -51,7 +61,12 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
         platform=query.platform,
         site=site().address,
     )
-    suffix = _filename_suffix(services().catalogue.read(read_extent, domain))
+    extent = services().catalogue.read(read_extent, domain)
+    suffix = "ads"
+    if may_lack_matches or extent.reason is PartialReason.DELAYED:  # The newest may be missing.
+        suffix = "some-ads"
+    elif extent.is_partial:
+        suffix = "newest-ads"
     if not _download_slots.acquire(blocking=False):
         raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))
     with ExitStack() as stack:
@@ -64,12 +79,3 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
     filename = f"{domain.name}-{suffix}.{file_format}"
     response.headers["Content-Disposition"] = f"attachment; filename={filename}"
     return response
-
-
-def _filename_suffix(extent: Extent) -> str:
-    """Return the end of a file's name, which says whether the file has all ads."""
-    if extent.reason is PartialReason.DELAYED:  # It is the newest ads that may be missing.
-        return "some-ads"
-    if extent.is_partial:
-        return "newest-ads"
-    return "ads"

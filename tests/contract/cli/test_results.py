@@ -87,6 +87,9 @@ def test_an_export_is_filtered_and_says_what_it_cannot_tell(commands):
 
     assert found.stdout.count(f"\n{SHOP},") == 1
     assert "This platform is known for 1 of 3 ads." in found.stderr
+    unknown = commands.run("export", SHOP, "--platform", "youtube")
+    assert (unknown.exit_code, unknown.stdout) == (1, "")
+    assert "is not known yet" in str(unknown.exception)
     assert commands.run("export", "--all", "--to", "2018-01-01").stdout.count("\n") == 1
     for wrong, words in {
         "--platform maps": "use search, youtube or shopping",

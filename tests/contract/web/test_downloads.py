@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.checks.lifecycle.check import CheckState
-from tests.support.site import ADDRESS, a_fetch, an_ad
+from tests.support.site import ADDRESS, ADVERTISER, a_fetch, an_ad
 
 pytestmark = pytest.mark.proof
 
@@ -65,3 +65,28 @@ def test_a_download_whose_query_fails_is_an_error_page(site, file_format):
         site.run("ALTER TABLE misplaced RENAME TO ad_details")
 
     assert (response.status_code, response.mimetype) == (503, "text/html")
+
+
+@pytest.mark.parametrize("query", ["country=DE", "platform=youtube", "place=/sale"])
+def test_a_filter_whose_value_is_known_for_no_ad_has_no_file(site, query):
+    site.store(a_fetch(), ads=[an_ad(0), an_ad(1)], count=2)
+    site.say(an_ad(0), countries=["GB"], looked_up=["GB", "search"])
+
+    for path in (
+        f"{ADDRESS}/ads.csv",
+        f"{ADDRESS}/ads.jsonl",
+        f"/advertisers/{ADVERTISER}/ads.csv",
+    ):
+        with site.visitor().get(f"{path}?{query}") as refused:
+            assert (refused.status_code, "is not known yet" in refused.text) == (409, True)
+
+
+@pytest.mark.parametrize("query", ["country=DE", "platform=youtube"])
+def test_a_file_of_a_country_or_platform_says_whether_all_ads_were_looked_up(site, query):
+    site.store(a_fetch(), ads=[an_ad(0), an_ad(1)], count=2)
+
+    for number, ending in enumerate(["example-some-ads.jsonl", "example-ads.jsonl"]):
+        site.say(an_ad(number), looked_up=["DE", "youtube"])
+        with site.visitor().get(f"{ADDRESS}/ads.jsonl?{query}") as file:
+            assert (file.status_code, file.text) == (200, "")
+            assert file.headers["Content-Disposition"].endswith(ending)

@@ -102,11 +102,13 @@ def listed(browser, query):
 def test_every_way_out_gives_the_same_ads(site, arguments, expected):
     browser, query, count = site.visitor(), urlencode(arguments), len(expected)
 
-    lines = browser.get(f"{ADDRESS}/ads.jsonl?{query}").text.splitlines()
+    file = browser.get(f"{ADDRESS}/ads.jsonl?{query}")
+    lines = file.text.splitlines() if file.status_code == 200 else []
     every = browser.get(f"{ADDRESS}/ads?{query}").text
     page = browser.get(f"{ADDRESS}?{query}").text
 
     assert numbers(json.loads(line)["ad_id"] for line in lines) == sorted(expected)
+    assert file.status_code == (409 if "shopping" in query else 200)  # It was not looked up.
     assert listed(browser, query) == (sorted(expected), count)
     assert numbers(re.findall(r'data-key="(CR\d+)"', every)) == sorted(expected)
     assert re.search(r"<h1>(\d+)", every)[1] == str(count)
@@ -155,7 +157,9 @@ def test_a_platform_says_for_how_many_ads_it_is_known(site, platform, known):
 
     assert sentence in browser.get(f"{ADDRESS}?{query}").text
     assert sentence in browser.get(f"{ADDRESS}/ads?{query}").text
-    assert sentence in site.services.catalogue.export_gaps([ExportSelection(platform=platform)])[0]
+    if known:  # Otherwise there is no file.
+        [gap] = site.services.catalogue.export_gaps([ExportSelection(platform=platform)])
+        assert sentence in gap
     coverage = browser.get(f"/api/v1{ADDRESS}/ads?{query}").json["coverage"]
     assert (coverage["platform_known"], coverage["ads"]) == (known, 12)
 
