@@ -21,7 +21,8 @@ from typing import Any
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
+from ppcfetch.catalogue.extent import IS_PARTIAL_SQL
+from ppcfetch.catalogue.failing import IS_FAILING_SQL
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
@@ -84,6 +85,7 @@ class Finding:
     """The number of its stored ads, with or without a brand word."""
     checked_at: datetime | None
     is_failing: bool
+    is_partial: bool
     check_every: timedelta | None
     account: AdvertiserAccount = AdvertiserAccount()
     """Whose account an advertiser is for the brand's domain. Only `review` silences the alert."""
@@ -225,10 +227,7 @@ def _with_details_sql(findings: Template) -> Template:
         SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
             (SELECT political FROM advertisers WHERE advertiser_id = target) IS true
                 AS is_political,
-            (
-                attempted_at > coalesce(checked_at, '-infinity')  -- The last check was incomplete.
-                OR {IS_LOWER_BOUND_SQL}  -- Checks have missed some ads.
-            ) AS is_failing,
+            {IS_FAILING_SQL} AS is_failing, {IS_PARTIAL_SQL} AS is_partial,
             (SELECT count(*) FROM brand_ads WHERE {IS_AD_OF_FINDING_SQL}) AS ads,
             ARRAY(
                 SELECT {QUOTE_SQL}
@@ -301,6 +300,7 @@ def _finding_from_row(row: Row[Any]) -> Finding:
         stored_ads=row.stored_ads,
         is_political=row.is_political,
         checked_at=row.checked_at,
-        is_failing=bool(row.is_failing),
+        is_failing=row.is_failing,
+        is_partial=row.is_partial,
         check_every=row.check_every,
     )

@@ -11,10 +11,10 @@ from typing import Any
 
 from sqlalchemy import Connection, Row
 
+from ppcfetch.catalogue.failing import FAILED_CHECKS_SQL, IS_FAILING_SQL
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import followed_domains_sql
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.watches.domain_status import MAY_BE_FAILING
 
 MAX_FAILED_NAMES = 10
 MAX_UNCHECKED_NAMES = 20
@@ -24,10 +24,9 @@ _MAX_NEXT_DUE = 100
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A domain's latest check, which ended before all ads were read."""
+    """The latest failed check of a failing domain."""
 
     domain: DomainName
-    check_id: int
     at: datetime
     error: str | None
 
@@ -45,9 +44,9 @@ class FollowedDomains:
     next_due: Sequence[str]
     """The domains being checked or checked longest ago. They determine when the next check is."""
     failed: int
-    """The number of domains with an incomplete check since their last complete one."""
+    """The number of failing domains; see `catalogue.failing`."""
     failures: Sequence[Failure]
-    """The most recent of those incomplete checks, up to `MAX_FAILED_NAMES`."""
+    """The most recent of their failed checks, up to `MAX_FAILED_NAMES`."""
     longest_unchecked: timedelta = timedelta(0)
     """The age of the stalest domain's last check; decades if a domain was never checked."""
     partly_read: Sequence[str] = ()
@@ -72,10 +71,8 @@ def read_followed_domains(
     row = _read_check_status(connection, user_id, since, stale_before)
 
     failures = []
-    for domain, check_id, ended_at, error in row.failures:
-        failures.append(
-            Failure(DomainName(domain), check_id, datetime.fromisoformat(ended_at), error)
-        )
+    for domain, ended_at, error in row.failures:
+        failures.append(Failure(DomainName(domain), datetime.fromisoformat(ended_at), error))
     return FollowedDomains(
         domains=row.domains.split(),
         checked=row.checked,
@@ -106,7 +103,7 @@ def _read_check_status(
     # One row per domain, with the time of its last complete or else partial check.
     followed = t"""
         SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at,
-            early_count AS running_ads_so_far, {MAY_BE_FAILING} AS may_be_failing
+            early_count AS running_ads_so_far, {IS_FAILING_SQL} AS is_failing
         FROM ({followed_domains_sql(user_id)}) own
         LEFT JOIN domains USING (domain)
     """
@@ -117,23 +114,17 @@ def _read_check_status(
             count(*) FILTER (WHERE checked_at > {since}) AS checked,
             array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= {stale_before})
                 AS stale_domains,
-            array_agg(domain) FILTER (WHERE may_be_failing) AS possibly_failing,
+            array_agg(domain) FILTER (WHERE is_failing) AS failing_domains,
             array_agg(domain ORDER BY running_ads_so_far DESC NULLS LAST, domain)
                 FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
         FROM followed
     """
-    # The latest incomplete check of each domain, if no complete check came after it.
+    # The latest failed check of each failing domain.
     failed_checks = t"""
-        SELECT candidate.domain, id, finished_at, error
-        FROM (SELECT unnest(possibly_failing) AS domain FROM totals) candidate
-        CROSS JOIN LATERAL (
-            SELECT * FROM incomplete_checks
-            WHERE domain = candidate.domain AND id > (
-                SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = candidate.domain
-            )
-            ORDER BY id DESC
-            LIMIT 1
-        ) latest
+        SELECT domain, finished_at, error
+        FROM (SELECT unnest(failing_domains) AS domain FROM totals) failing
+        JOIN domains USING (domain)
+        CROSS JOIN LATERAL ({FAILED_CHECKS_SQL} ORDER BY id DESC LIMIT 1) latest
     """
     next_due = t"""
         (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_MAX_NEXT_DUE:literal})
@@ -152,7 +143,7 @@ def _read_check_status(
                 AS unchecked_names,
             (SELECT count(*) FROM failed_checks) AS failed,
             ARRAY(
-                SELECT jsonb_build_array(domain, id, finished_at, error) FROM failed_checks
+                SELECT jsonb_build_array(domain, finished_at, error) FROM failed_checks
                 ORDER BY finished_at DESC, domain LIMIT {MAX_FAILED_NAMES:literal}
             ) AS failures
         FROM totals

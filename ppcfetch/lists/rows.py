@@ -18,6 +18,7 @@ from typing import Any
 from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, JOIN_COUNT_SQL, Extent, extents_of
+from ppcfetch.catalogue.failing import IS_FAILING_SQL
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import sanitise_text
@@ -50,7 +51,6 @@ LEFT JOIN domains ON domains.domain = listed.domain
 {JOIN_COUNT_SQL}
 """
 # `checked_at` is the time of the last complete check, and `attempted_at` that of any check.
-# `has_failed` looks only at the latest check, so a newer running or complete check resets it.
 ROW_STATE_COLUMNS = t"""
 listed.domain, listed.is_rival,
 domains.checked_at, domains.attempted_at, domains.ads,
@@ -59,10 +59,7 @@ domains.checked_at, domains.attempted_at, domains.ads,
 -- it would run a join as a nested loop over all unfinished checks for each domain.
 listed.domain IN (SELECT domain FROM fetches WHERE state = 'active') AS is_being_checked,
 listed.domain IN (SELECT domain FROM stopped_checks) AS awaits_agreement,
-domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
-    SELECT state IN ('failed', 'partial') AND NOT needs_consent FROM fetches
-    WHERE domain = listed.domain ORDER BY id DESC LIMIT 1
-) IS true AS has_failed
+{IS_FAILING_SQL} AS is_failing
 """
 
 
@@ -74,6 +71,7 @@ class Standing(StrEnum):
     """It has ads, but none was shown in the 30 days before its last check."""
     NONE = "none"
     FAILED = "failed"
+    """It is failing; see `catalogue.failing`."""
     UNREAD = "unread"
     """No check has completed yet, or the last one may have missed all its active ads."""
 
@@ -139,6 +137,11 @@ class ListedDomain:
     def to_decide(self) -> int | None:
         """The number of advertisers to review. A rival's advertisers need no review."""
         return 0 if self.is_rival else self.unreviewed
+
+    @property
+    def needs_retry(self) -> bool:
+        """Whether the domain is failing, and no further check is under way."""
+        return self.standing is Standing.FAILED and not self.is_being_checked
 
     @property
     def is_partly_read(self) -> bool:
@@ -296,7 +299,7 @@ def _unreviewed_ids(summary: _Summary, verdicts: _Verdicts) -> Sequence[str]:
 
 
 def _standing(db_row: Row[Any], extent: Extent, summary: _Summary | None) -> Standing:
-    if db_row.has_failed:
+    if db_row.is_failing:
         return Standing.FAILED
     if summary is None:
         return Standing.UNREAD

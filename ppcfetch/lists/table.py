@@ -43,15 +43,15 @@ RATE_SAMPLE_PERIOD = timedelta(minutes=10)
 # Conditions and sort keys on `_table_rows_sql`. `lists.choice` has the same rules in Python.
 _TAB_FILTERS = {
     Tab.ALL: t"true",
-    Tab.ACTIVE: t"NOT has_failed AND active > 0",
-    Tab.RUNNING: t"NOT has_failed AND running_ads > 0",
+    Tab.ACTIVE: t"NOT is_failing AND active > 0",
+    Tab.RUNNING: t"NOT is_failing AND running_ads > 0",
     Tab.OTHERS: t"is_warning",
     Tab.UNREVIEWED: t"to_decide > 0",
     Tab.NEW: t"new > 0",
-    Tab.QUIET: t"NOT (has_failed OR may_lack_running_ads) AND active = 0 AND ads > 0",
-    Tab.NONE: t"NOT (has_failed OR may_lack_running_ads) AND active = 0 AND ads = 0",
-    Tab.FAILED: t"has_failed",
-    Tab.UNREAD: t"NOT has_failed AND (checked_at IS NULL OR (may_lack_running_ads AND active = 0))",
+    Tab.QUIET: t"NOT (is_failing OR may_lack_running_ads) AND active = 0 AND ads > 0",
+    Tab.NONE: t"NOT (is_failing OR may_lack_running_ads) AND active = 0 AND ads = 0",
+    Tab.FAILED: t"is_failing",
+    Tab.UNREAD: t"NOT is_failing AND (checked_at IS NULL OR (may_lack_running_ads AND active = 0))",
 }
 _SORT_COLUMNS = {
     Sort.DOMAIN: [t"domain"],
@@ -91,6 +91,8 @@ class Totals:
     """The `unread` domains that are known to have ads."""
     lower_bounds: int = 0
     """Domains whose counts are minimums, although they have a complete check."""
+    to_retry: int = 0
+    """Failing domains that are not being checked."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,7 +158,7 @@ def _read_totals_and_page(
             count(*) FILTER (WHERE is_being_checked) AS running,
             count(*) - count(checked_at) AS unread,
             count(*) FILTER (
-                WHERE NOT (is_being_checked OR has_failed)
+                WHERE NOT (is_being_checked OR is_failing)
                     -- The check has not recently stopped to ask whether it may spend more.
                     AND NOT (awaits_agreement AND attempted_at > {window_start})
                     AND (checked_at IS NULL OR checked_at <= {window_start})
@@ -165,12 +167,13 @@ def _read_totals_and_page(
             count(*) FILTER (WHERE attempted_at >= {sample_start}) AS ended,
             min(attempted_at) FILTER (WHERE attempted_at >= {sample_start}) AS ended_since,
             count(checked_at) FILTER (
-                WHERE NOT has_failed AND active > 0
+                WHERE NOT is_failing AND active > 0
                     AND (running_ads IS NULL OR (running_ads = 0 AND may_lack_running_ads))
             ) AS uncounted,
             count(*) FILTER (WHERE checked_at IS NULL AND (ads > 0 OR total_lower > 0))
                 AS partly_read,
             count(checked_at) FILTER (WHERE is_lower_bound) AS lower_bounds,
+            count(*) FILTER (WHERE is_failing AND NOT is_being_checked) AS to_retry,
             ARRAY(
                 SELECT domain FROM table_rows
                 WHERE {_TAB_FILTERS[choice.tab]}
@@ -265,4 +268,5 @@ def totals_of(full_list: ListRows, window: timedelta = timedelta.max) -> Totals:
         uncounted=sum(row.is_uncounted for row in rows),
         partly_read=sum(row.is_partly_read for row in rows),
         lower_bounds=sum(row.extent.is_lower_bound for row in rows if row.checked_at),
+        to_retry=sum(row.needs_retry for row in rows),
     )

@@ -15,6 +15,7 @@ from typing import Any
 from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import MAY_LACK_RUNNING_ADS_SQL
+from ppcfetch.catalogue.failing import IS_FAILING_SQL
 from ppcfetch.checks.lifecycle.gaps import HAS_GAP_SQL
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
@@ -22,7 +23,7 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.notifications.period import Period
 from ppcfetch.notifications.scope import COVERED_DOMAINS, IS_NEWLY_COVERED
 from ppcfetch.notifications.subscriptions import Subscription
-from ppcfetch.watches.domain_status import MAY_BE_FAILING, read_domain_statuses
+from ppcfetch.watches.domain_status import read_domain_statuses
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +48,7 @@ class FollowedDomains:
     """They were not checked in the period. The value is the time of their last check, if any."""
     failing_since: Mapping[DomainName, datetime]
     failing_known_until: Mapping[DomainName, date | None]
-    """For the domains that may be failing: the day until which their ads are known."""
+    """For each failing domain: the day until which its ads are known."""
 
 
 def read_followed(
@@ -56,7 +57,7 @@ def read_followed(
     """Return the state of the domains that a subscription covers."""
     summary = _read_summary(connection, subscription, period)
     muted_until = _read_muted_until(connection, subscription, period)
-    statuses = read_domain_statuses(connection, _domains(summary.maybe_failing), period.since)
+    statuses = read_domain_statuses(connection, _domains(summary.failing), period.since)
     return FollowedDomains(
         names=summary.names.split(),
         total=summary.total,
@@ -85,7 +86,7 @@ def _read_summary(connection: Connection, subscription: Subscription, period: Pe
             coalesce(string_agg(domain, ' '), '') AS names,
             count(*) FILTER (WHERE NOT {is_domain_sql(t"domain")}) AS advertisers,
             array_agg(domain) FILTER (WHERE is_newly_covered OR {period.is_test}) AS added,
-            array_agg(domain) FILTER (WHERE may_be_failing) AS maybe_failing,
+            array_agg(domain) FILTER (WHERE is_failing) AS failing,
             array_agg(domain) FILTER (WHERE has_gap) AS with_gap,
             array_agg(domain) FILTER (WHERE has_no_complete_check) AS without_complete_check,
             -- These two arrays are in the same order.
@@ -126,8 +127,8 @@ def _domain_states(subscription: Subscription) -> Template:
             {HAS_GAP_SQL} AS has_gap,
             {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
             {IS_NEWLY_COVERED} AS is_newly_covered,
-            {MAY_BE_FAILING} AND wanted.domain NOT IN (SELECT domain FROM asked_to_agree)
-                AS may_be_failing
+            {IS_FAILING_SQL} AND wanted.domain NOT IN (SELECT domain FROM asked_to_agree)
+                AS is_failing
         FROM subscriptions
         CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
         LEFT JOIN domains ON domains.domain = wanted.domain

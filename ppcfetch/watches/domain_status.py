@@ -16,6 +16,7 @@ from typing import Any
 from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import Extent, read_extents
+from ppcfetch.catalogue.failing import FAILED_CHECKS_SQL, IS_FAILING_SQL
 from ppcfetch.catalogue.titles import read_disambiguated_names, read_names
 from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
@@ -24,13 +25,6 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.sentences.descriptions import name_day
 
 STATUS_BATCH_SIZE = 500
-
-MAY_BE_FAILING = t"""(
-    domains.attempted_at IS DISTINCT FROM domains.checked_at
-    OR domains.complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
-)"""
-"""A cheap SQL pre-filter for the view `incomplete_checks`: the domain's last attempt did not
-complete, or found that almost all running ads had vanished (`shrunk`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +43,7 @@ class DomainStatus:
     quiet: int = 0
     """Ads that have gone quiet since the baseline."""
     failing_since: datetime | None = None
-    """End of the first incomplete check after the last complete one; None if there is none."""
+    """When the first of its failed checks ended; None unless the domain is failing."""
     name: str | None = None
     """The advertiser's name, if `domain` holds an advertiser ID."""
     unique_names: Mapping[str, str] = field(default_factory=dict, hash=False)
@@ -96,7 +90,7 @@ def format_past_day(when: datetime, now: datetime) -> str:
 
 
 def describe_failing(when: datetime, now: datetime) -> str:
-    """Return the warning for a domain whose checks have been incomplete since `when`."""
+    """Return the warning for a domain that has been failing since `when`."""
     if when.astimezone(UTC).date() == now.astimezone(UTC).date():
         return _("Could not be checked completely today")
     return _("Could not be checked completely since {}").format(format_past_day(when, now))
@@ -152,8 +146,9 @@ def _read_compared_checks(
             baseline.id AS baseline_id,
             baseline.finished_at AS baseline_at,
             baseline.is_after_since AS baseline_is_after_since,
-            failing.since AS failing_since
+            (SELECT min(finished_at) FROM ({FAILED_CHECKS_SQL}) failed_checks) AS failing_since
         FROM unnest(CAST({names} AS text[])) AS given (domain)
+        LEFT JOIN domains ON domains.domain = given.domain AND {IS_FAILING_SQL}
         LEFT JOIN LATERAL (
             SELECT id, checked_at FROM complete_checks
             WHERE domain = given.domain
@@ -164,10 +159,6 @@ def _read_compared_checks(
             SELECT * FROM (({last_check_before}) UNION ALL ({first_check})) candidates
             ORDER BY is_after_since LIMIT 1
         ) baseline ON true
-        CROSS JOIN LATERAL (
-            SELECT min(finished_at) AS since FROM incomplete_checks
-            WHERE domain = given.domain AND id > coalesce(latest.id, 0)
-        ) failing
     """
     return run_sql(connection, compared_checks).all()
 

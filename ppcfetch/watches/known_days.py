@@ -29,6 +29,7 @@ from ppcfetch.ad_volume.known_until import (
 )
 from ppcfetch.ad_volume.thresholds import FORMAT_UNUSED
 from ppcfetch.catalogue.extent import REASON_SQL, Extent, PartialReason
+from ppcfetch.catalogue.failing import IS_FAILING_SQL
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.days import ARCHIVE_LAG, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
@@ -287,23 +288,6 @@ def _unknown_because_sql(last_day: date, today: Template) -> Template:
 
     The caller still has to compare a domain that is `_LATE` or `_UNREAD` with its schedule.
     """
-    # This cheap test spares most domains the look-up of their checks.
-    may_have_failed = t"""
-        attempted_at <> domains.checked_at OR complete_fetch_id <> domain_activity.fetch_id
-    """
-    trusted_later_checks = t"""
-        SELECT FROM complete_checks later
-        WHERE later.domain = fetches.domain AND later.id > fetches.id AND NOT later.is_doubted
-    """
-    # The incomplete or doubtful checks since the ads were counted, unless a good one has followed.
-    failed_checks = t"""
-        SELECT FROM fetches
-        WHERE fetches.domain = domains.domain
-            AND fetches.id > domain_activity.fetch_id
-            AND (is_doubted OR EXISTS (SELECT FROM incomplete_checks WHERE id = fetches.id))
-            AND NOT EXISTS ({trusted_later_checks})
-        OFFSET 0
-    """
     return t"""CASE
         -- No check has ever completed.
         WHEN domains.checked_at IS NULL THEN {PartialReason.UNFINISHED}
@@ -317,7 +301,7 @@ def _unknown_because_sql(last_day: date, today: Template) -> Template:
         WHEN domains.gap_after IS NOT NULL THEN {REASON_SQL}
         -- A worker counts the ads some seconds after the first check that has read them all.
         WHEN {KNOWN_UNTIL_SQL} IS NULL THEN NULL
-        WHEN ({may_have_failed}) AND EXISTS ({failed_checks}) THEN {_FAILING:literal}
+        WHEN {IS_FAILING_SQL} THEN {_FAILING:literal}
         -- More days are unknown than even punctual daily checks would leave.
         WHEN {KNOWN_UNTIL_SQL} < least({last_day}, {today} - {_MIN_SLACK_DAYS:literal})
             THEN {_LATE:literal}

@@ -16,6 +16,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.catalogue.failing import IS_FAILING_SQL
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.checks.billing.total_cost import read_cost
 from ppcfetch.checks.billing.user_limits import BudgetUsed, describe_next_check
@@ -38,7 +39,7 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.cancelling import list_requester
 from ppcfetch.lists.lists import ListEdit, Lists
 from ppcfetch.lists.roles import Role, read_roles
-from ppcfetch.lists.rows import Standing, read_list_rows
+from ppcfetch.lists.rows import read_list_rows
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.watches.watches import Watches
 
@@ -68,12 +69,12 @@ class UserActions:
     def check_now(self, domains: Iterable[DomainName], user_id: int) -> int:
         """Start an interactive check of each outdated domain; return how many are being checked.
 
-        If the last check of every domain was incomplete, they are retried however fresh they are.
+        If all the domains are failing, they are retried however fresh they are.
         Raises: TooManyActive, BudgetUsed.
         """
         targets = list(domains)
         max_age, depth = self.limits.max_age, self.limits.depth
-        is_retry = self.catalogue.read(_have_all_failed, targets)
+        is_retry = self.catalogue.read(_are_all_failing, targets)
         if is_retry:
             max_age = timedelta(0)
         active_count = 0
@@ -140,11 +141,11 @@ class UserActions:
         self.lists.require_editor(list_id, user_id)
         rows = self.catalogue.read(read_list_rows, list_id).rows
         if failed:
-            domains = [row.domain for row in rows if row.standing is Standing.FAILED]
+            domains = [row.domain for row in rows if row.needs_retry]
             # A maximum age of 0 forces the retry.
             self._request_for_list(list_id, user_id, domains, max_age=timedelta(0))
         else:
-            domains = [row.domain for row in rows if row.standing is not Standing.FAILED]
+            domains = [row.domain for row in rows if not row.needs_retry]
             self._request_for_list(list_id, user_id, domains)
 
     def check_in_bulk(
@@ -235,12 +236,7 @@ class UserActions:
         return False  # The checks are cheap enough to need no agreement.
 
 
-def _have_all_failed(connection: Connection, domains: Sequence[DomainName]) -> bool:
+def _are_all_failing(connection: Connection, domains: Sequence[DomainName]) -> bool:
     names = [domain.name for domain in domains]
-    failed_count = t"""
-    SELECT count(DISTINCT domain) FROM incomplete_checks
-    WHERE domain = ANY({names}) AND id > (
-        SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = incomplete_checks.domain
-    )
-    """
-    return run_sql(connection, failed_count).scalar() == len(set(names))
+    count_failing = t"SELECT count(*) FROM domains WHERE domain = ANY({names}) AND {IS_FAILING_SQL}"
+    return run_sql(connection, count_failing).scalar() == len(set(names))

@@ -34,7 +34,7 @@ class BarState(StrEnum):
     FRESH = "fresh"
     STALE = "stale"
     SHRUNK = "shrunk"
-    """Almost none of the known ads were found."""
+    """The last check found far fewer ads than were known."""
     NONE = "none"
     """The archive lists no ads."""
     POLITICAL = "political"

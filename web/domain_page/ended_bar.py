@@ -39,6 +39,10 @@ from web.rendering.costs import describe_allowance, describe_plan_balance
 from web.rendering.formatting import time_tag
 
 JUST_NOW = timedelta(minutes=1)
+_UNCONFIRMED_LOSS = _(
+    "The last check got fewer ads than the archive had reported. That is believed only if a check"
+    " a day later agrees."
+)
 
 
 def agreement_bar(page: DomainPage, check: Check) -> FreshnessBar:
@@ -173,10 +177,7 @@ def _partial_bar(page: DomainPage, latest: Check) -> FreshnessBar:
     if latest.broke_off:
         ending = _describe_broken_listing(latest)
     elif latest.is_doubted:
-        ending = _(
-            "The last check got fewer ads than the archive had reported. That is believed only if"
-            " a check a day later agrees."
-        )
+        ending = _UNCONFIRMED_LOSS
     else:
         ending = _("Then the check failed. The most recently shown ads come first.")
     details = join_details(ending, _("Reference {}.").format(latest.id))
@@ -205,6 +206,9 @@ def _checked_bar(
         return FreshnessBar(BarState.SHRUNK, checked, detail, is_warning=True)
 
     caveat = _describe_undercount(page, complete)
+    if complete.is_doubted:
+        detail = join_details(caveat, _UNCONFIRMED_LOSS)
+        return FreshnessBar(BarState.SHRUNK, checked, detail, is_warning=True)
     if page.freshness.is_stale(page.now, max_age):
         return FreshnessBar(BarState.STALE, checked, join_details(caveat), is_warning=True)
     bar = FreshnessBar(BarState.FRESH, checked, join_details(caveat))

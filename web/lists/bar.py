@@ -96,7 +96,7 @@ def build_list_bar(
         total=total,
         done=total - running,
         checked=total - unchecked,
-        failed=totals.tabs[Tab.FAILED],
+        failed=totals.to_retry,
         outdated=totals.outdated,
         unread_ads=backlog.ads,
         is_paused=is_paused,

@@ -28,7 +28,7 @@ from ppcfetch.checks.permits.shortage import Shortage, describe_earliest_search
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, number, plural
 from ppcfetch.lists.list_domains import domains_of_list
-from ppcfetch.lists.rows import Standing, read_list_rows
+from ppcfetch.lists.rows import read_list_rows
 from ppcfetch.watches.budget.watch_cost import describe_watch_cost
 from web.http.visitor import current_user, services, site
 from web.rendering.agreements import watch_limit
@@ -222,10 +222,9 @@ def estimate_list_cost(list_id: int, *, failed: bool = False) -> CostEstimate | 
         return None
     rows = services().catalogue.read(read_list_rows, list_id).rows
     if failed:
-        failed_domains = [row.domain for row in rows if row.standing is Standing.FAILED]
+        failed_domains = [row.domain for row in rows if row.needs_retry]
         return estimate_check_cost(failed_domains, timedelta(0))  # A retry ignores freshness.
-    other_domains = [row.domain for row in rows if row.standing is not Standing.FAILED]
-    return estimate_check_cost(other_domains)
+    return estimate_check_cost([row.domain for row in rows if not row.needs_retry])
 
 
 def cost_of_watch(domains: Collection[DomainName]) -> str:

@@ -6,7 +6,8 @@ of two kinds:
 
 - It is only *slowed* if the scheduler has *stretched* (lengthened) its interval on purpose, because
   Ada's part of the site's requests is too small for all her watches.
-- It has *stopped* if two stretched intervals have passed too, or if its last attempt has failed.
+- It has *stopped* if two stretched intervals have passed too, if the domain is failing, or if a
+  check has stopped at its ceiling since the last complete one.
 
 Pages and alarms compute this on demand, so they need no worker. `notices` stores what notifications
 must report once.
@@ -20,6 +21,7 @@ from string.templatelib import Template
 
 from sqlalchemy import Connection
 
+from ppcfetch.catalogue.failing import IS_FAILING_SQL
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import EXPECTED_CHECKS_SQL
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -130,14 +132,14 @@ def watch_status_sql(watch_interval: timedelta | None) -> Template:
             coalesce(expected.every, CAST({watch_interval} AS interval)) AS chosen_interval,
             {stretch_factor_sql(t"payer", t"expected.every", t"expected.domain")} AS stretch
     """
-    last_attempt_failed = t"(attempted_at IS DISTINCT FROM last_success_at)"
+    is_at_ceiling = t"checked_at IS NOT NULL AND domain IN (SELECT domain FROM stopped_checks)"
     active_check = (
         t"SELECT FROM fetches WHERE fetches.domain = expected.domain AND state = 'active'"
     )
 
     # A first attempt that is running, as after a restart, gets an hour of grace.
     has_grace = t"""
-        NOT {last_attempt_failed}
+        NOT {IS_FAILING_SQL}
         AND EXISTS ({active_check} AND asked_at > now() - interval '1 hour')
     """
     is_late = t"waiting_since + 2 * chosen_interval < now() AND NOT ({has_grace})"
@@ -155,7 +157,8 @@ def watch_status_sql(watch_interval: timedelta | None) -> Template:
     """
     is_more_than_slowed = t"""
         (waiting_since + 2 * chosen_interval * stretch < now() AND NOT ({is_catching_up}))
-        OR ({last_attempt_failed} AND NOT EXISTS ({active_check}))
+        OR ({IS_FAILING_SQL} AND NOT EXISTS ({active_check}))
+        OR ({is_at_ceiling})
     """
 
     return t"""

@@ -70,6 +70,7 @@ def half_checked(engine: Engine, days: float, *ads: Ad) -> None:
         then=ago(days),
         id=lease.job.id,
     )
+    run(engine, "UPDATE domains SET attempted_at = :then", then=ago(days))
 
 
 def says(engine: Engine, headline: str, *numbers: int, domain: DomainName = SHOES) -> None:

@@ -505,4 +505,4 @@ def test_an_advertiser_its_evidence_and_its_brand_finding_admit_a_gap(start, pro
     assert [CAUSES[reason] in text for text in texts] == [True] * 4
     assert leading_count(readers.text(page, "//h2[@id='running']"))[0]
     assert readers.json(page)["all_ads"]["partial_reason"] == reason
-    assert "Its last check is incomplete." in readers.text(brand)
+    assert "Some of its ads may be missing." in readers.text(brand)

@@ -229,7 +229,7 @@ def test_the_owner_tries_failed_domains_again_and_cancels_the_rest(site: Site) -
 
     assert (retried, asked) == (["failed.example"], ["failed.example", "unread.example"])
     assert "2 checks were cancelled." in words(cancelled)
-    assert "Not checked yet 3" in words(cancelled, ".tabs")
+    assert "Failed 1 Not checked yet 2" in words(cancelled, ".tabs")  # No retry has succeeded.
 
 
 @pytest.mark.soak
