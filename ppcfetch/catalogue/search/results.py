@@ -106,7 +106,7 @@ def run_search(connection: Connection, search: SearchWords, count: int) -> Resul
     has_countries = "country" in filters.values or "not_country" in filters.values
     if coverage and ads.count < coverage[1] and not (has_words or has_countries or ads.is_cut):
         stored_ads = coverage[1]
-        note = _("Only {} of {} were found, because the others have not been read.")
+        note = _("This search finds {} of {}. It finds only ads that have been read.")
         notes.append(note.format(number(ads.count), count_ads(stored_ads)))
     searched_domains = filters.values.get("domain", ())
 

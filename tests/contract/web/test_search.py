@@ -107,11 +107,11 @@ def test_a_search_for_a_domain_counts_the_ads_that_it_cannot_list(browser):
 
     assert '<h2 id="ads">3 of 4 ads</h2>' in page
     assert f'<a href="/domains/{DOMAIN}/ads">' in page
-    assert note.startswith("Only 3 of 4 ads were found")
-    assert "Only 0 of 1 ad" in search(browser, "domain:named.example")
+    assert note.startswith("This search finds 3 of 4 ads.")
+    assert "This search finds 0 of 1 ad." in search(browser, "domain:named.example")
     for whole_or_narrowed in (f"domain:{RIVAL}", f"{typed} tents", f"{typed} -tents"):
-        assert "were found, because" not in search(browser, whole_or_narrowed)
-    assert "were found, because" not in search(browser, f"{typed} country:DE")
+        assert "This search finds" not in search(browser, whole_or_narrowed)
+    assert "This search finds" not in search(browser, f"{typed} country:DE")
 
 
 @pytest.mark.quick
