@@ -53,7 +53,7 @@ def test_a_quiet_inbox_has_the_rows_of_the_list_and_the_way_to_its_report(site, 
     assert STALE in warning
     assert texts(ada, "/", ".timelines h3 span") == [LAUNCHER, CLIENT, STOPPED, STALE]
     assert sorted(texts(ada, "/", ".tally")) == sorted(texts(ada, "/lists/5", ".tally"))
-    assert len(select(ada, "/", "a[href='/lists/5/report']")) == 1
+    assert texts(ada, "/", "a[href^='/lists/5/report?']")[0] == f"Last week’s report: {CLIENT}"
     assert texts(ada, "/", "#not-compared") == []
     assert texts(site.signed_in(BOB), "/", ".timelines") == []
 
