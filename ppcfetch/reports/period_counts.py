@@ -44,7 +44,7 @@ def read_period_counts(
     counts = {}
     for domain, activity in read_each_activity(connection, domains):
         # If the last days are unknown, take the last known one, but never one before the period.
-        end = max(period.first, min(period.last, activity.known_until or period.last))
+        end = max(period.first, min(period.last, activity.known_until or today))
         at_start, is_start_minimum = _count_on(activity, period.day_before)
         at_end, is_end_minimum = _count_on(activity, end)
         remark = ""

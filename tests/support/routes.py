@@ -251,7 +251,12 @@ ROUTES: Mapping[str, Route] = {
         domains="new.example",
     ),
     "lists.remove": private(
-        "/lists/5/remove", "list_domains", "removed_list_domains", domains=BUSY, accept_losses="yes"
+        "/lists/5/remove",
+        "list_domains",
+        "removed_list_domains",
+        "offer_links",
+        domains=BUSY,
+        accept_losses="yes",
     ),
     "lists.download_offers": Route("/lists/5/offers.csv", is_private=True),
     "lists.load_client_table": Route("/reports/client-secret/table.csv"),
@@ -266,7 +271,7 @@ ROUTES: Mapping[str, Route] = {
     "lists.save_ad": private(f"{AD}/save", "saved_ads", list="5", note="Bold"),
     "lists.edit": Route("/lists/5/edit", is_private=True),
     "lists.set_role": private(
-        "/lists/5/roles", "list_domains", "mention_queue", domains=BUSY, role="rival"
+        "/lists/5/roles", "list_domains", "mention_queue", "offer_links", domains=BUSY, role="rival"
     ),
     "lists.set_role_everywhere": private("/roles", "watches", domain=str(DOMAIN), role="rival"),
     "lists.set_for_team": private("/lists/5/team", team="no"),

@@ -8,7 +8,7 @@ from flask import url_for
 from pydantic import Field
 
 from ppcfetch.catalogue.extent import format_minimum
-from ppcfetch.days import archive_day
+from ppcfetch.days import archive_day, archive_today
 from ppcfetch.formatting import day, number, plural
 from ppcfetch.lists.choice import RowChoice, Sort
 from ppcfetch.lists.clients import read_first_clients
@@ -183,7 +183,7 @@ def _describe_counts(row: ListedDomain, record: Mapping[str, Any], period: Repor
         )
     if record["running_ads_at_end"] is not None:
         # If the period's last days are unknown, this is the count of the last known day.
-        counts[min(period.last, known_until or period.last)] = format_minimum(
+        counts[min(period.last, known_until or archive_today())] = format_minimum(
             record["running_ads_at_end"], is_lower_bound=record["is_end_minimum"]
         )
     if row.extent.running:

@@ -11,7 +11,7 @@ from flask import Response, request, url_for
 from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.catalogue.export import FileFormat
-from ppcfetch.days import RollingPeriod
+from ppcfetch.days import RollingPeriod, zone_named
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.lists.clients import read_first_clients
 from ppcfetch.lists.lists import UserDomainList
@@ -35,6 +35,8 @@ class SpreadsheetSection:
 
     clients_without_url: Sequence[DomainName]
     has_more_clients: bool
+    time_zone: str
+    """The user's, which decides when last week turns for whoever opens her URLs."""
     client_urls: Mapping[DomainName, str] = field(default_factory=dict)
     offers_url: str | None = None
     domains_url: str | None = None
@@ -104,9 +106,11 @@ def read_spreadsheet_section(domain_list: UserDomainList) -> SpreadsheetSection 
     read = services().catalogue.read
     clients = read(read_first_clients, [domain_list.id], _MAX_CLIENT_CHOICES)[domain_list.id]
     has_more_clients = domain_list.domains - domain_list.rivals > _MAX_CLIENT_CHOICES
-    secrets = services().offer_links.secrets_of(domain_list.id, require_user().id)
+    user = require_user()
+    time_zone = zone_named(user.time_zone).key
+    secrets = services().offer_links.secrets_of(domain_list.id, user.id)
     if secrets is None:
-        return SpreadsheetSection(list(map(DomainName, clients)), has_more_clients)
+        return SpreadsheetSection(list(map(DomainName, clients)), has_more_clients, time_zone)
 
     address = f"{site().address}/reports"
     file_urls = {file: f"{address}/{key}/{file}.csv" for file, key in secrets.of_files.items()}
@@ -116,6 +120,7 @@ def read_spreadsheet_section(domain_list: UserDomainList) -> SpreadsheetSection 
     return SpreadsheetSection(
         [DomainName(client) for client in clients if client not in secrets.of_clients],
         has_more_clients,
+        time_zone,
         client_urls,
         offers_url=file_urls[ListFile.OFFERS],
         domains_url=file_urls.get(ListFile.DOMAINS),

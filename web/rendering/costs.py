@@ -154,8 +154,8 @@ def describe_allowance(left: int | None, needed: int) -> str:
     if not left:
         return _("Your allowance is used up. An operator or somebody with searches left can agree.")
     template = _(
-        "Your allowance has {} left. Then it waits for more, or until an operator or somebody with"
-        " searches left agrees."
+        "Your allowance has {} left. The rest needs more searches, or the agreement of an operator"
+        " or somebody with searches left."
     )
     return template.format(count_searches(left))
 

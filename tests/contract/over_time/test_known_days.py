@@ -231,7 +231,7 @@ def assert_past_period_is_true(rival, first_day, last_day):
     if is_read:
         return
     assert (row["are_offers_compared"], row["changes"] == []) == (False, False)
-    warning = re.compile(rf"Oak \(?since {short(read_until)}[^:]*?{WARNING}")
+    warning = re.compile(rf"(?:Oak|{SHOP}) \(?since {short(read_until)}[^:]*?{WARNING}")
     if (last_day - read_until).days > 3:
         for page in (readers.list, f"{readers.list}/report"):
             assert warning.search(readers.text(f"{page}?{period}")), page

@@ -165,7 +165,7 @@ def test_the_manuals_program_prints_the_table_of_two_mondays(player):
     elm.runs(22, "Made to Last", 5)
     tables = []
 
-    for today in (0, 4, 7, 9, 14):
+    for today in (0, 4, 7, 9, 13, 14):
         player.play_day(day_of(today), [oak.listing(today), elm.listing(today)])
         if today in {7, 14}:
             tables.append(run_weekly_program(player))
