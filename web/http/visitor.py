@@ -106,9 +106,7 @@ def session_token() -> str:
     """Return the token issued during this request, or else the cookie's. Empty if there is none."""
     if "new_token" in g:
         return str(g.new_token)
-    # Some browsers still hold a cookie without the port in its name. If the fallback picks up
-    # the token of another site on this host, it simply matches no session.
-    return cookie(SESSION_COOKIE) or request.cookies.get(_prefixed_cookie_name(SESSION_COOKIE), "")
+    return cookie(SESSION_COOKIE)
 
 
 def is_api() -> bool:
@@ -336,12 +334,8 @@ def _full_cookie_name(name: str) -> str:
         if after_colon.isdecimal():
             port = after_colon
             break
-    if port in _USUAL_PORTS:
-        return _prefixed_cookie_name(name)
-    return _prefixed_cookie_name(f"{name}-{port}")
-
-
-def _prefixed_cookie_name(name: str) -> str:
+    if port not in _USUAL_PORTS:
+        name = f"{name}-{port}"
     return cookie_name(name, https=site().https, under_prefix=bool(site().prefix))
 
 

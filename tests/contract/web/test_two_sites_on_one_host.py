@@ -19,19 +19,14 @@ def test_signing_in_and_out_on_one_port_leaves_the_other_signed_in(site):
     browser = site.visitor()
     for address, user in ((FIRST, ADA), (SECOND, BOB)):
         send(browser, f"{address}/login", f"{address}/login", email=user.email, password=PASSWORD)
-        # The other installation would not know this session, so nothing there could end it.
-        site.run("UPDATE sessions SET token_hash = '\\x00' || token_hash")
-    site.run("UPDATE sessions SET token_hash = substring(token_hash FROM length(token_hash) - 31)")
 
     assert (who(browser, FIRST), who(browser, SECOND)) == ([ADA], [BOB])
     send(browser, f"{SECOND}/logout", f"{SECOND}/account")
     assert who(browser, FIRST) == [ADA]
 
 
-def test_a_session_from_before_cookies_had_a_port_in_their_name_goes_on(site):
+def test_a_site_ignores_the_cookie_of_another_port(site):
     browser = site.visitor()
     browser.set_cookie("session", site.services.sessions.begin(ADA.id, timedelta(days=1)))
 
-    assert who(browser, SECOND) == [ADA]
-    send(browser, f"{SECOND}/logout", f"{SECOND}/account")
-    assert who(browser, SECOND) == []
+    assert (who(browser, FIRST), who(browser, SECOND)) == ([ADA], [])
