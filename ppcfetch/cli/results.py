@@ -36,7 +36,7 @@ from ppcfetch.catalogue.overview import (
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.cli.import_list import open_domain_file, print_parser_notes
-from ppcfetch.cli.terminal import json_option, print_json, print_rows
+from ppcfetch.cli.terminal import json_option, print_json, print_wide_rows
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidFilter
@@ -85,7 +85,9 @@ def show(
         print_json([row.record for row in rows])
     else:
         table = [_table_row(row) for row in rows]
-        print_rows(table, as_json=False, title="Domains", empty="No domain has been checked yet.")
+        print_wide_rows(
+            table, as_json=False, title="Domains", empty="No domain has been checked yet."
+        )
         for line in describe_partial((DomainName(row.domain), row.extent) for row in rows):
             click.echo(line)
 

@@ -105,11 +105,17 @@ def print_json(value: object, *, err: bool = False) -> None:
 def print_rows(
     rows: Sequence[Mapping[str, object]], *, as_json: bool, title: str, empty: str
 ) -> None:
-    """Print rows with identical keys as JSON or a table. An empty table prints `empty` instead."""
+    """Print rows with identical keys as JSON or a table. An empty table prints `empty` instead.
+
+    A file or a pipe gets the table at its full width, so that `grep` finds every value whole.
+    """
     if as_json:
         print_json(rows)
     elif rows:
-        console().print(_build_table(rows, title))
+        table, output = _build_table(rows, title), console()
+        if not output.is_terminal:
+            output.width = _unwrapped_width(table)
+        output.print(table)
     else:
         click.echo(empty)
 
@@ -117,9 +123,10 @@ def print_rows(
 def print_wide_rows(
     rows: Sequence[Mapping[str, object]], *, as_json: bool, title: str, empty: str
 ) -> None:
-    """Print like `print_rows`, but a paragraph for each row if the table would have to wrap."""
+    """Print like `print_rows`, but a paragraph for each row if the terminal is too narrow."""
     width = console().width
-    if as_json or not rows or _unwrapped_width(_build_table(rows, title)) <= width:
+    may_wrap = bool(rows) and not as_json and console().is_terminal
+    if not may_wrap or _unwrapped_width(_build_table(rows, title)) <= width:
         print_rows(rows, as_json=as_json, title=title, empty=empty)
         return
     wrapper = textwrap.TextWrapper(
@@ -128,7 +135,7 @@ def print_wide_rows(
     for row in rows:
         fields = []
         for name, value in row.items():
-            if isinstance(value, int):
+            if isinstance(value, int) and not isinstance(value, bool):
                 fields.append(f"{label(name)}: {value}")
             elif value is not None:
                 fields.append(f"{label(name)}: {_format_cell(value)}")

@@ -120,12 +120,29 @@ def test_a_worker_whose_job_beats_is_not_gone_after_both_servers_restarted(comma
 def test_lists_keep_a_domain_whole_in_a_narrow_terminal(commands):
     rig, domain = commands.database, "the-bluebird-outdoor-company.example"
     rig.jobs.settle([(rig.lease(rig.queued(domain)), Dead("the archive rejects the request"))])
-    commands.settings["COLUMNS"] = "80"
+    commands.settings |= {"COLUMNS": "80", "TTY_COMPATIBLE": "1"}  # Rich takes it for a terminal.
 
     for command in ("dead list", "jobs", "status --fetches"):
         shown = commands.run(*command.split()).stdout
         assert domain in shown
         assert [len(line) <= 80 for line in shown.splitlines()] == [True] * 3, shown
+
+
+@pytest.mark.parametrize("is_terminal", ["0", "1"])
+def test_a_table_breaks_no_address_or_id(commands, is_terminal):
+    email, user_id = "bartholomew.featherstonehaugh@bluebird-agency.example", 10**14 + 7
+    commands.database.run(
+        "INSERT INTO users (id, email, password_hash) VALUES (:id, :email, 'x')",
+        id=user_id,
+        email=email,
+    )
+    commands.settings |= {"COLUMNS": "80", "TTY_COMPATIBLE": is_terminal}
+
+    shown = commands.run("user", "list").stdout
+
+    assert (email in shown, str(user_id) in shown) == (True, True), shown
+    is_narrow = max(map(len, shown.splitlines())) <= 80
+    assert is_narrow == (is_terminal == "1")
 
 
 @pytest.mark.soak
