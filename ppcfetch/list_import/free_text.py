@@ -49,6 +49,20 @@ _DOMAIN_HINT = re.compile(
 _CJK_PUNCTUATION = r"\u3001\u300c-\u3011\uff01\uff08\uff09\uff0c\uff1a\uff1b\uff1f"
 _WORD_PATTERN = re.compile(rf'[^\s,;|<>"()\[\]{{}}“”„«»—•→{_CJK_PUNCTUATION}]+')
 """A word ends at a space, a separator, a quote, a bracket or a bullet."""
+_TEMPLATE_VARIABLE_PATTERN = re.compile(r'\{\{[^{},;"]{0,100}\}\}')
+"""A placeholder such as {{ad.id}}, which is no domain wherever it stands."""
+_LINK_FILLER = r"""
+    \{ (?: [^\s{}"] | \{[^{}]{0,100}\} ){0,100} \}  # {ad.id}, {{ ad.id }} or {ifmobile:{device}}
+    | (?<==) [\[(<] [\w.:-]{1,100} [\])>]           # the value in id=[ad.id]
+    | \[ [\w.]{0,100} \] (?==)                      # the index in filter[ad.id]=7
+    | \| (?= \{ | [^\s,;./?]{0,200} &\w+= )         # a bar in name=Sale|US&source=…
+"""
+_LINK_FILLER_PATTERN = re.compile(_LINK_FILLER, re.VERBOSE)
+"""A part of a link that would end a word, such as a placeholder that an ad platform fills in."""
+_LINK_END_PATTERN = re.compile(
+    rf"""\.[\w-]{{2,63}} [/?] (?: {_LINK_FILLER} | [^\s,;|<>"()\[\]{{}}] )*+""", re.VERBOSE
+)
+"""A link from its top-level domain to its end."""
 _UNSPACED = "\u0e00-\u0e7f\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af"
 """Thai, Japanese, Chinese and Korean, which need no space between a word and a domain."""
 _UNSPACED_SENTENCE = re.compile(rf"\.[a-zA-Z]{{2,63}}[\u3001\u3002\uff0c{_UNSPACED}]")
@@ -158,10 +172,17 @@ def may_have_domain(text: str) -> bool:
 
 
 def words(text: str) -> Sequence[str]:
-    """Split a text at spaces, brackets and separators. The disguised "a[.]example" is one word."""
+    """Split a text at spaces, brackets and separators. The disguised "a[.]example" is one word.
+
+    A link stays one word in spite of its placeholders: "a.example/?id={{ad.id}}&b=1" becomes
+    "a.example/?id=_&b=1".
+    """
+    text = text.replace("[.]", ".")
+    text = _LINK_END_PATTERN.sub(lambda link: _LINK_FILLER_PATTERN.sub("_", link[0]), text)
+    text = _TEMPLATE_VARIABLE_PATTERN.sub(" ", text)
     if not text.isascii() and _UNSPACED_SENTENCE.search(text):
         text = _UNSPACED_EDGE.sub(" ", text)
-    return _WORD_PATTERN.findall(_JOINED_DOMAINS_PATTERN.sub(r"\1 ", text.replace("[.]", ".")))
+    return _WORD_PATTERN.findall(_JOINED_DOMAINS_PATTERN.sub(r"\1 ", text))
 
 
 def count_dotted(text: str) -> int:

@@ -89,6 +89,53 @@ def test_the_domains_are_found_and_nothing_else(content):
 
 
 @pytest.mark.parametrize(
+    "link_end",
+    [
+        "/sale?utm_content={{ad.id}}",
+        "?utm_content={{ ad.id }}&utm_source=facebook.com",
+        "/sale?c={{campaign.name}}|{{adset.name}}|{{ad.id}}&utm_medium=paid.social",
+        "/{{product.id}}/reviews.zip",
+        "/?id={ad.id}&from={ifmobile:{device.name}}",
+        "/?id=${ad.id}",
+        "/?id=[ad.id]&name=<ad.name>&utm_source=(direct)&utm_medium=paid.social",
+        "/?filter[product.id]=7",
+        "/?utm_campaign=Sale|US|Brand&utm_source=facebook.com",
+        " utm_content={{ad.id}}",
+    ],
+)
+@pytest.mark.parametrize(
+    "layout", ["https://fir.example{}\noak.test", "Ad,Website\nA,fir.example{}\nB,oak.test"]
+)
+def test_a_placeholder_in_a_link_is_no_domain(layout, link_end):
+    read = Read(layout.format(link_end))
+
+    assert (read.domains, read.refused) == (BOTH, "")
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "{fir.example} {oak.test}",
+        "{{fir.example,oak.test}}",
+        "{https://fir.example/}{oak.test}",
+        "https://fir.example/?id={{ad.id}}|oak.test",
+        "https://fir.example/?id={{ad.id}},oak.test",
+        "https://fir.example/(oak.test)",
+        "fir.example Rival=[oak.test]",
+    ],
+)
+def test_a_domain_in_brackets_or_after_a_placeholder_is_found(content):
+    assert Read(content).domains == BOTH
+
+
+def test_a_placeholder_for_the_domain_is_reported():
+    read = Read("fir.example\nhttps://{{shop.name}}/sale\n{{ad.id}}")
+
+    assert read.domains == ["fir.example"]
+    assert ("2: " in read.refused, "3: " in read.refused) == (True, True)
+
+
+@pytest.mark.parametrize(
     ("content", "reason"),
     [
         ("fir.example oak.cmo", "1: “oak.cmo” is not a domain: there is no ending .cmo."),
