@@ -10,7 +10,7 @@ from markupsafe import Markup
 
 from ppcfetch.ad_volume.activity import Activity
 from ppcfetch.ad_volume.comparison_sentences import explain_high_count
-from ppcfetch.ad_volume.minimums import is_count_minimum
+from ppcfetch.ad_volume.minimums import awaits_late_ads, is_count_minimum
 from ppcfetch.archive.only_country import country_phrase
 from ppcfetch.catalogue.extent import RunningCount
 from ppcfetch.catalogue.views import DomainPage
@@ -46,14 +46,14 @@ def summary_html(
         return join_details(_("It is not known yet who runs Google ads to {}.").format(name))
     is_stale = page.freshness.is_stale(page.now, stale_window)
     if page.ads:
-        sentence, largest = _describe_running(page, name, past_day, is_stale=is_stale)
+        sentence, details = _describe_running(page, name, past_day, is_stale=is_stale)
     else:
         sentence = _describe_empty_archive(page, name, is_stale=is_stale)
-        largest = EMPTY_HTML
+        details = EMPTY_HTML
     if only_country:
         scope = _(" (counting only ads that were shown in {} at some time)")
         sentence += scope.format(country_phrase(only_country))
-    return join_details(f"{sentence[0].upper()}{sentence[1:]}.", largest)
+    return join_details(f"{sentence[0].upper()}{sentence[1:]}.", details)
 
 
 def _describe_empty_archive(page: DomainPage, name: str, *, is_stale: bool) -> str:
@@ -65,32 +65,50 @@ def _describe_empty_archive(page: DomainPage, name: str, *, is_stale: bool) -> s
 
 def _describe_running(
     page: DomainPage, name: str, past_day: date | None, *, is_stale: bool
-) -> tuple[str, Markup]:
-    """Return the clause about running ads, and the sentence on their largest advertiser, if known.
+) -> tuple[str, str]:
+    """Return the clause about running ads, and the sentences that follow it.
 
     A current count reads "2 advertisers run 116 Google ads to …". If the count is old, or its
     advertisers are unknown, the clause gets a date and the past tense: "on 3 May, …".
     """
     count = _latest_count(page)
     if past_day and (count is None or past_day < count.day):
-        return _describe_past_day(page, name, past_day), EMPTY_HTML
+        return _describe_past_day(page, name, past_day), _explain_minimum(page, past_day)
     if count is None or (count.is_lower_bound and not count.ads):
         return _("it is not known how many Google ads run to {}").format(name), EMPTY_HTML
 
     advertiser_count = _count_advertisers(page, count)  # None if unknown, and 0 if no ad runs.
     is_current = not (past_day or is_stale or _is_before_yesterday(count.day, page))
     use_past_tense = not is_current or advertiser_count is None
-    clause = _describe_count(count, advertiser_count, name, use_past_tense=use_past_tense)
+    reason = _explain_minimum(page, count.day)
+    is_partial = count.is_lower_bound and not reason
+    clause = _describe_count(
+        count, advertiser_count, name, use_past_tense=use_past_tense, is_partial=is_partial
+    )
     if page.activity and page.activity.checked_on == count.day:
         clause += _explain_count(page, page.activity, count.day)
     if use_past_tense:
         clause = _("on {}, {}").format(day(count.day), clause)
     if not advertiser_count:
-        return clause, EMPTY_HTML
+        return clause, reason
     largest = describe_largest_advertiser(
-        page, use_past_tense=use_past_tense, is_partial=count.is_lower_bound
+        page, use_past_tense=use_past_tense, is_partial=is_partial
     )
-    return clause, largest
+    return clause, join_details(largest, reason)
+
+
+def _explain_minimum(page: DomainPage, counted_on: date) -> str:
+    """Say why a day's count is a minimum although checks have read all ads; otherwise nothing."""
+    activity = page.activity
+    if activity is None or activity.completeness.is_lower_bound or page.extent.is_lower_bound:
+        return ""
+    if not activity.running_on(counted_on):
+        return ""
+    if awaits_late_ads(activity, counted_on):
+        return _("Google lists new ads late, so the true count may be higher.")
+    if activity.is_undercounted(counted_on, counted_on):
+        return _("Many ads were shown only rarely, so the true count may be higher.")
+    return ""
 
 
 def _latest_count(page: DomainPage) -> RunningCount | None:
@@ -105,8 +123,14 @@ def _latest_count(page: DomainPage) -> RunningCount | None:
 
 
 def _describe_count(
-    count: RunningCount, advertiser_count: int | None, name: str, *, use_past_tense: bool
+    count: RunningCount,
+    advertiser_count: int | None,
+    name: str,
+    *,
+    use_past_tense: bool,
+    is_partial: bool,
 ) -> str:
+    """Return the clause with the counts. `is_partial` means that checks may have missed ads."""
     if not count.ads:
         # The archive hides some ads, so the sentence must not say that nobody advertises.
         if use_past_tense:
@@ -120,7 +144,9 @@ def _describe_count(
         subject = plural(advertiser_count, "{} advertiser ran", "{} advertisers ran")
     else:
         subject = plural(advertiser_count, "{} advertiser runs", "{} advertisers run")
-    return _("{} {} to {}").format(qualifier + subject, ads, name)
+    if is_partial:
+        subject = qualifier + subject
+    return _("{} {} to {}").format(subject, ads, name)
 
 
 def _count_advertisers(page: DomainPage, count: RunningCount) -> int | None:

@@ -1,5 +1,6 @@
 """A domain's page answers a visitor in its summary, and leads on to ads and to other domains."""
 
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -81,6 +82,25 @@ def test_the_sentence_dates_an_old_check(site, ads, checked, sentence):
 
     assert summary(site.variant(invented=False)) == sentence.format(
         shop=SHOP, day=days_ago(checked)
+    )
+
+
+def test_a_fallen_count_of_a_whole_domain_gives_its_reason(site):
+    check(site, *ads_of(OWNER, range(10)), *ads_of(OWNER, range(10, 60), last=6))
+
+    assert summary(site) == (
+        "1 advertiser runs at least 10 Google ads to oak.example. It is Oak Ltd."
+        " Google lists new ads late, so the true count may be higher."
+    )
+
+
+def test_a_past_count_without_rarely_shown_ads_gives_its_reason(site):
+    rare_ads = [replace(one, days_shown=2) for one in ads_of(OWNER, range(10, 60), last=20)]
+    check(site, *ads_of(OWNER, range(10)), *rare_ads)
+
+    assert summary(site, f"?on={archive_day(ago(40))}") == (
+        f"On {days_ago(40)}, at least 10 Google ads ran to oak.example."
+        " Many ads were shown only rarely, so the true count may be higher."
     )
 
 
