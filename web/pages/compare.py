@@ -48,6 +48,11 @@ class ComparisonColumn:
     remove_url: str
     """The URL of the comparison without this domain."""
 
+    @property
+    def is_unchecked(self) -> bool:
+        """Whether nothing is known about the domain's ads, not even that it has none."""
+        return not self.page.ads and not self.page.last_complete
+
 
 @dataclass(frozen=True, slots=True)
 class SharedPayer:

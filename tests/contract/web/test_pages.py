@@ -1,5 +1,6 @@
 """The other pages: start, search, advertisers, ads and errors."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -160,6 +161,19 @@ def test_people_are_told_where_to_write(site: Site) -> None:
 
     for path in ("/removal", "/terms"):
         assert '<a href="mailto:ads@shop.example">ads@shop.example</a>' in named.get(path).text
+
+
+def test_a_comparison_claims_nothing_of_an_unchecked_domain(site: Site) -> None:
+    site.store(a_fetch(), ads=[an_ad(1)])
+    site.store(a_fetch(id=44, domain=DomainName("empty.example"), found=0))
+
+    page = site.visitor().get(f"/compare?domains=new.example+empty.example+{DOMAIN}").text
+    checked_only = site.visitor().get(f"/compare?domains=empty.example+{DOMAIN}").text
+
+    stored_row = page.partition("All ads stored")[2].partition("</tr>")[0]
+    assert re.findall(r">([^<>]+)</td>", stored_row)[:2] == ["–", "0"]
+    assert "No shared advertiser is known" in page
+    assert "None of the largest advertisers" in checked_only
 
 
 def test_domains_are_compared_and_share_advertisers(site: Site) -> None:
