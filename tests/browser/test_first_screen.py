@@ -4,7 +4,16 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.test_site_in_a_browser import sign_in
-from tests.contract.web.test_adding_up import OWNER, PAGE, RESELLER, RUNNING, ads_of, check, read
+from tests.contract.web.test_adding_up import (
+    OWNER,
+    PAGE,
+    RESELLER,
+    RUNNING,
+    SHOP,
+    ads_of,
+    check,
+    read,
+)
 from tests.support.site import send
 
 pytestmark = pytest.mark.proof
@@ -57,3 +66,29 @@ def test_a_phone_begins_with_the_answer_and_the_ads(window, site, address, has_s
     if not has_scripts:
         page.get_by_role("button", name="Show", exact=True).click()
     expect(page.locator("#ads")).to_have_text("3 running ads")
+
+
+def test_a_card_shows_the_end_of_a_long_headline(window, site, address):
+    ads = RUNNING[:4]
+    check(site, *ads)
+    headlines = [
+        "Oak Sofas",
+        "Handmade Oak Sofas | Free Delivery",
+        "Handmade Oak Sofas on Sale | Free Delivery This Week | From £185",
+        "Handmade Oak Sofas on Sale | Free Delivery Until Sunday | Save 20%",
+    ]
+    description = "Built to last, in our own workshop. Order a free sample of any fabric today."
+    for ad, headline in zip(ads, headlines, strict=True):
+        site.say(ad, domain=SHOP, headline=headline, display_url=SHOP, description=description)
+    is_whole = """headline => {
+        const bottom = element => element.getBoundingClientRect().bottom;
+        const end = bottom(headline.querySelector("bdi")) - 3;  // Letters may overhang their line.
+        return end <= bottom(headline) && end <= bottom(headline.parentElement);
+    }"""
+    page = window(390)
+    page.goto(address + PAGE)
+
+    for width in (360, 390, 1280):
+        page.set_viewport_size({"width": width, "height": 800})
+        shown = page.locator(".gallery .headline").all()
+        assert [headline.evaluate(is_whole) for headline in shown] == [True] * 4, width
