@@ -142,6 +142,7 @@ def manage_lists(ada):
     ada.post("/watch/feed", "/")
     ada.post("/messages/7/test", "/messages")
     ada.post("/messages/7/delete", "/messages")
+    ada.line.click_twice(ada.page.locator("#accept-losses button"))
     ada.post("/messages", "/messages", channel="mail")
     assert [*map(ada.count, ("saved_ads", "reports", "subscriptions"))] == [1, 2, 1]
     ada.post(f"{BRAND}/delete", f"{BRAND}/settings")

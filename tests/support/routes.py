@@ -231,7 +231,7 @@ ROUTES: Mapping[str, Route] = {
         *("address_changes", "logos", "offer_links", "domains", "fetches", "jobs", "audit"),
         current=PASSWORD,
     ),
-    "own_account.delete_key": private("/account/keys/1000/delete", "api_keys"),
+    "own_account.delete_key": private("/account/keys/1000/delete", "api_keys", accept_losses="yes"),
     "own_account.download": Route("/account/data.json", is_private=True),
     "lists.index": Route("/lists", is_private=True),
     "lists.new": Route("/lists/new", is_private=True),
@@ -291,7 +291,7 @@ ROUTES: Mapping[str, Route] = {
     "messages.change": private("/messages/7/change", "subscriptions", time="daily"),
     "messages.pause": private("/messages/7/pause", "subscriptions"),
     "messages.resume": private("/messages/7/resume", "subscriptions"),
-    "messages.delete": private("/messages/7/delete", "subscriptions"),
+    "messages.delete": private("/messages/7/delete", "subscriptions", accept_losses="yes"),
     "messages.test": private("/messages/7/test", "jobs"),
     "messages.set_time_zone": private(
         "/messages/time-zone", "users", "subscriptions", zone="Europe/Berlin"

@@ -9,9 +9,10 @@ from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.formatting import _
+from ppcfetch.formatting import _, isolate_bidi
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.views import account_page
+from web.http.confirmation import accepts_losses, ask_to_accept
 from web.http.flash import FlashMessage, set_flash
 from web.http.return_path import return_url
 from web.http.visitor import require_user, services, sign_out
@@ -40,9 +41,25 @@ def create_key() -> BaseResponse:
 
 @blueprint.post("/account/keys/<int:key_id>/delete")
 def delete_key(key_id: int) -> BaseResponse:
-    """Delete an API key, which stops working immediately."""
-    services().keys.remove(key_id, require_user().id)
-    return redirect(url_for("accounts.show", _anchor="keys"), HTTPStatus.SEE_OTHER)
+    """Delete an API key, which stops working immediately. The user is asked first."""
+    user = require_user()
+    names = {key.id: key.name for key in services().keys.of(user.id)}
+    if key_id not in names:
+        message = _("You have no such API key. It may have been deleted already.")
+    elif accepts_losses():
+        services().keys.remove(key_id, user.id)
+        message = _("The API key is deleted. It no longer works.")
+    else:
+        loss = _("Programs and assistants that use the key “{}” lose their access for good.")
+        return ask_to_accept(
+            [loss.format(isolate_bidi(names[key_id]))],
+            question=_("Delete this API key?"),
+            button=_("Delete the key"),
+            back=url_for("accounts.show", _anchor="keys"),
+        )
+    response = redirect(url_for("accounts.show"), HTTPStatus.SEE_OTHER)
+    set_flash(response, FlashMessage(message))
+    return response
 
 
 @blueprint.get("/account/data.json")

@@ -1,12 +1,14 @@
-"""Ask before a form loses report links, drafts, other users' news or paid pages.
+"""Ask before a form loses report links, drafts, other users' news, paid pages or an API key.
 
 A view passes `accepts_losses()` to the store, which raises UnacceptedLosses instead of losing
-anything. The page of `ask_to_accept` then sends the same form again, with one more field.
+anything. A view that always loses something tests `accepts_losses()` itself. The page of
+`ask_to_accept` then sends the same form again, with one more field.
 """
+
+from collections.abc import Sequence
 
 from flask import Response, make_response, render_template, request
 
-from ppcfetch.errors import UnacceptedLosses
 from web.http.forms import TOKEN_FIELD
 
 _ACCEPT_FIELD = "accept_losses"
@@ -17,13 +19,13 @@ def accepts_losses() -> bool:
     return _ACCEPT_FIELD in request.form
 
 
-def ask_to_accept(error: UnacceptedLosses, *, question: str, button: str, back: str) -> Response:
+def ask_to_accept(losses: Sequence[str], *, question: str, button: str, back: str) -> Response:
     """Return a page with the losses, a button that accepts them, and a link `back` to cancel."""
     fields = [pair for pair in request.form.items(multi=True) if pair[0] != TOKEN_FIELD]
     page = render_template(
         "confirmation.html",
         question=question,
-        losses=error.losses,
+        losses=losses,
         fields=[*fields, (_ACCEPT_FIELD, "yes")],
         button=button,
         back=back,

@@ -42,6 +42,7 @@ ONE_TIME_ENDPOINTS = frozenset(
         "ops.require_second_factor",
         "own_account.create_key",
         "own_account.delete",
+        "own_account.delete_key",
         "passwords.send",
         "passwords.set_new",
         "reports.share",

@@ -27,6 +27,7 @@ from ppcfetch.notifications.subscriptions import (
     describe_frequency,
 )
 from ppcfetch.notifications.webhook import mask_webhook_url, needs_secret
+from web.http.confirmation import accepts_losses, ask_to_accept
 from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services, site
 from web.rendering.formatting import safe_path
@@ -120,7 +121,17 @@ def resume(number: int) -> Response:
 
 @blueprint.post("/<int:number>/delete")
 def delete(number: int) -> Response:
-    """Delete a subscription."""
+    """Delete a subscription. The user is asked first."""
+    if not accepts_losses():
+        loss = _(
+            "The subscription ends, and its settings are lost. To keep them, pause it instead."
+        )
+        return ask_to_accept(
+            [loss],
+            question=_("Delete this subscription?"),
+            button=_("Delete the subscription"),
+            back=url_for("messages.show"),
+        )
     _subscriptions().delete(require_user().id, number)
     return _redirect_with_flash(_("Deleted."))
 

@@ -131,7 +131,8 @@ def check() -> BaseResponse:
 def renew_feed() -> BaseResponse:
     """Replace the secret URL of the user's feed, in case it has leaked."""
     services().visits.renew_feed(require_user().id)
-    return redirect(url_for("pages.home", _anchor="feed"), HTTPStatus.SEE_OTHER)
+    message = _("The feed has a new address. The old one no longer works.")
+    return _redirect_to_inbox(FlashMessage(message))
 
 
 def _redirect_to_inbox(message: FlashMessage) -> BaseResponse:

@@ -49,7 +49,9 @@ def watch(list_id: int) -> Response:
         except UnacceptedLosses as error:
             question = _("Stop watching this list for the whole team?")
             back = url_for("lists.show", list_id=list_id)
-            return ask_to_accept(error, question=question, button=_("Unwatch all"), back=back)
+            return ask_to_accept(
+                error.losses, question=question, button=_("Unwatch all"), back=back
+            )
     else:
         services().lists.watch(list_id, user.id)
         record_form_agreement()  # Records the user's agreement to the cost that the form showed.
@@ -72,7 +74,7 @@ def change(list_id: int) -> Response:
     except UnacceptedLosses as error:
         question, button = _("Stop sharing this list?"), _("Stop sharing")
         back = url_for("lists.edit", list_id=list_id)
-        return ask_to_accept(error, question=question, button=button, back=back)
+        return ask_to_accept(error.losses, question=question, button=button, back=back)
     is_shared = form.get("shared") == "yes"
     return _redirect_to_list(list_id, SHARED_MESSAGE if is_shared else "")
 
@@ -91,7 +93,7 @@ def remove(list_id: int) -> Response:
             subject = plural(len(domains), "{} domain", "{} domains")
         question = _("Remove {} from the list?").format(subject)
         back = url_for("lists.edit", list_id=list_id)
-        return ask_to_accept(error, question=question, button=_("Remove"), back=back)
+        return ask_to_accept(error.losses, question=question, button=_("Remove"), back=back)
     message = plural(removed, "{} domain was removed.", "{} domains were removed.")
     endpoint = "lists.edit" if "edit" in request.form else "lists.show"
     return redirect_to(url_for(endpoint, list_id=list_id), message)
@@ -101,7 +103,7 @@ def remove(list_id: int) -> Response:
 def delete(list_id: int) -> Response:
     """Delete a list."""
     services().lists.delete(list_id, require_user().id)
-    return redirect_to(url_for("lists.index"))
+    return redirect_to(url_for("lists.index"), _("The list is deleted."))
 
 
 def _redirect_to_list(list_id: int, message: str = "") -> Response:

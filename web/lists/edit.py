@@ -97,7 +97,9 @@ def set_for_team(list_id: int) -> Response:
         )
     except UnacceptedLosses as error:
         question = _("Close this list to the team?")
-        return ask_to_accept(error, question=question, button=_("Close it to the team"), back=back)
+        return ask_to_accept(
+            error.losses, question=question, button=_("Close it to the team"), back=back
+        )
     if for_team:
         return redirect_to(back, _("Your team can edit this list now."))
     return redirect_to(back, _("The list is closed again."))

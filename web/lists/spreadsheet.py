@@ -13,6 +13,7 @@ from werkzeug.wrappers import Response as BaseResponse
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.days import RollingPeriod, zone_named
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import _
 from ppcfetch.lists.clients import read_first_clients
 from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.reports.client_table import HEADINGS, read_client_table
@@ -75,11 +76,17 @@ def load_client_table(secret: str) -> Response:
 def replace_address(list_id: int) -> BaseResponse:
     """Replace the user's secret URLs for a list, `revoke` them, or `add` the missing one."""
     links, user_id = services().offer_links, require_user().id
+    message = ""
     if "add" in request.form:
         links.add_domains_url(list_id, user_id)
+    elif "revoke" in request.form:
+        links.replace(list_id, user_id, is_wanted=False)
+        message = _("The addresses are revoked. They no longer work.")
     else:
-        links.replace(list_id, user_id, is_wanted="revoke" not in request.form)
-    return _back_to_addresses(list_id)
+        if links.secrets_of(list_id, user_id) is not None:
+            message = _("The addresses are replaced. Earlier ones no longer work.")
+        links.replace(list_id, user_id, is_wanted=True)
+    return _back_to_addresses(list_id, message)
 
 
 @blueprint.post("/lists/<int:list_id>/table/address")
@@ -90,13 +97,14 @@ def change_client_address(list_id: int) -> BaseResponse:
     client = DomainName.parse(request.form.get("client", ""))
     if "revoke" in request.form:
         links.revoke_client_url(list_id, user_id, client)
-    else:
-        links.add_client_url(list_id, user_id, client)
+        return _back_to_addresses(list_id, _("The address is revoked. It no longer works."))
+    links.add_client_url(list_id, user_id, client)
     return _back_to_addresses(list_id)
 
 
-def _back_to_addresses(list_id: int) -> BaseResponse:
-    return redirect_to(url_for("lists.show", list_id=list_id, address="open", _anchor="address"))
+def _back_to_addresses(list_id: int, message: str = "") -> BaseResponse:
+    url = url_for("lists.show", list_id=list_id, address="open", _anchor="address")
+    return redirect_to(url, message)
 
 
 def read_spreadsheet_section(domain_list: UserDomainList) -> SpreadsheetSection | None:

@@ -142,6 +142,33 @@ def test_a_button_that_exists_to_end_something_says_what_ends(ada, page, warning
     assert warning in ada.get(page).text
 
 
+def test_deleting_a_subscription_asks_first(site, ada):
+    send(ada, "/messages", "/messages", channel="mail")
+    [[number]] = site.run("SELECT max(id) FROM subscriptions")
+
+    [loss] = losses_of(site, ada, f"/messages/{number}/delete")
+
+    assert "pause it instead" in loss
+
+
+@pytest.mark.parametrize(
+    ("path", "fields", "message"),
+    [
+        ("/lists/5/delete", {}, "The list is deleted."),
+        ("/lists/5/offers/address", {}, "Earlier ones no longer work."),
+        ("/lists/5/offers/address", {"revoke": ""}, "The addresses are revoked."),
+        ("/watch/feed", {}, "The feed has a new address."),
+    ],
+)
+def test_a_button_that_ends_something_says_that_it_has(ada, path, fields, message):
+    send(ada, "/lists/5/offers/address", "/account")
+    assert "no longer work" not in ada.get("/account").text
+
+    send(ada, path, "/account", **fields)
+
+    assert message in ada.get("/account").text
+
+
 @pytest.mark.parametrize("role", ["colleague", "operator"])
 def test_an_operator_is_told_what_leaving_the_team_deletes(site, role):
     site.run(f"UPDATE users SET {role} = true WHERE id = :id", id=BOB.id)  # noqa: S608

@@ -87,7 +87,7 @@ def test_a_webhook_shows_its_secret_once_and_its_address_to_nobody_else(site: Si
     assert HOOK in ada.get(PAGE).text
     assert "canary" not in bob.get(PAGE).text
     for action in ("change", "pause", "resume", "delete", "test"):
-        send(bob, f"{PAGE}/{row.id}/{action}", PAGE)
+        send(bob, f"{PAGE}/{row.id}/{action}", PAGE, accept_losses="yes")
     assert site.run("SELECT FROM subscriptions WHERE rhythm = 'at once' AND next_at IS NOT NULL")
     assert site.run("SELECT FROM jobs") == []
 

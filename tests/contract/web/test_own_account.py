@@ -96,9 +96,14 @@ def test_a_key_is_shown_once_and_can_be_deleted(site: Site) -> None:
     assert "Reports &lt;1&gt;" in later
     assert found[0] not in str(row)
     assert site.services.keys.owner(found[0])
-    send(bob, f"/account/keys/{row.id}/delete", "/account")
+    send(bob, f"/account/keys/{row.id}/delete", "/account", accept_losses="yes")
     assert site.services.keys.owner(found[0])
-    send(ada, f"/account/keys/{row.id}/delete", "/account")
+    assert "Reports" not in send(bob, f"/account/keys/{row.id}/delete", "/account").text
+    question = send(ada, f"/account/keys/{row.id}/delete", "/account")
+    assert "Reports &lt;1&gt;" in question.text
+    assert site.services.keys.owner(found[0])
+    send(ada, f"/account/keys/{row.id}/delete", "/account", accept_losses="yes")
+    assert "The API key is deleted" in ada.get("/account").text
     assert site.services.keys.owner(found[0]) is None
 
 
