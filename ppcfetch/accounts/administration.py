@@ -36,6 +36,7 @@ from ppcfetch.lists.team import (
 )
 from ppcfetch.lists.user_data import LAST_VISITS, lock_alerts, transfer_shared_lists
 from ppcfetch.verdicts.store import share_verdicts_with_team
+from ppcfetch.watches.paused import describe_paused
 
 _ASSIGNMENT_BY_ACTION = {
     AuditAction.MAKE_OPERATOR: t"operator = true",
@@ -143,8 +144,8 @@ def create_account(
 
 def change_user(
     engine: Engine, email: EmailAddress, action: OperatorAction, *, accepts_losses: bool = True
-) -> None:
-    """Change a user's role, or disable or enable the account.
+) -> Sequence[str]:
+    """Change a user's role, or disable or enable the account. Return what that pauses, in words.
 
     Disabled users are signed out, their API keys stop working, and their look-ups and lists are no
     longer checked for ads. The team keeps its lists when their owner is disabled or leaves it.
@@ -169,6 +170,7 @@ def change_user(
 
     with translate_db_errors(), engine.begin() as connection:
         user_id = _lock_user_id(connection, email)
+        paused_before = describe_paused(connection, user_id)
         # Both context managers compare the state before the change with the state after it. One
         # raises UnacceptedLosses, and the other copies the team's verdicts that a user would lose.
         with (
@@ -177,9 +179,11 @@ def change_user(
         ):
             _apply_change(connection, user_id, change)
         record_audit(connection, action, user_target(user_id))
+        paused = describe_paused(connection, user_id)
 
     if change is AuditAction.DISABLE_USER:
         cancel_orphans(engine, user_id)  # Cancels the checks that no list or watch needs now.
+    return [sentence for sentence in paused if sentence not in paused_before]
 
 
 def _apply_change(connection: Connection, user_id: int, change: AuditAction) -> None:

@@ -28,7 +28,13 @@ from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.users import EmailAddress, User, UserAccount
-from ppcfetch.cli.terminal import audit_entry, json_option, print_json, print_rows, reason_option
+from ppcfetch.cli.terminal import (
+    audit_entry,
+    json_option,
+    print_json,
+    print_wide_rows,
+    reason_option,
+)
 from ppcfetch.errors import NotFound, UnacceptedLosses
 from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.audit import AuditAction
@@ -80,7 +86,7 @@ def list_users(*, as_json: bool) -> None:
         }
         for account in accounts
     ]
-    print_rows(rows, as_json=as_json, title="Accounts", empty="There are no accounts yet.")
+    print_wide_rows(rows, as_json=as_json, title="Accounts", empty="There are no accounts yet.")
 
 
 @user.command()
@@ -303,13 +309,13 @@ def _apply_change(
             user_id = _require_account(services, email).user.id
             suspended = services.catalogue.read(describe_suspended, user_id)
         try:
-            change_user(services.writing, address, entry, accepts_losses=not asks)
+            paused = change_user(services.writing, address, entry, accepts_losses=not asks)
         except UnacceptedLosses as error:
             _confirm(f"Take {address.text} out of the team?", address, error.losses)
-            change_user(services.writing, address, entry)
+            paused = change_user(services.writing, address, entry)
     message, fields = CHANGE_CONFIRMATIONS[action]
     _print_done(address, message, as_json=as_json, **fields)
-    for sentence in suspended:
+    for sentence in (*suspended, *paused):
         click.echo(sentence, err=as_json)
 
 

@@ -28,6 +28,7 @@ from ppcfetch.infrastructure.mail import Mail, MailServer, send
 from ppcfetch.notifications.chat import service_of
 from ppcfetch.notifications.deferred_events import store_deferred_events
 from ppcfetch.notifications.notice import Notice
+from ppcfetch.notifications.paused_alerts import mark_pauses_reported
 from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import (
     Channel,
@@ -56,6 +57,7 @@ class _Progress:
     told_position: int | None  # None for a notice that an older release stored without it.
     deferred_ids: Sequence[int]  # The events that are kept for a later notification.
     told_notice: int = 0
+    paused_alert_ids: Sequence[int] = ()  # The brand alerts whose pause was reported.
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,6 +165,7 @@ def _send_saved_notice(
             told_position=notice.position,
             deferred_ids=checkpoint.get("held", ()),
             told_notice=notice.watch_position,
+            paused_alert_ids=notice.paused_alert_ids,
         )
     if since := subscription.mail_failing_since:
         note = _("This site could not send you e-mail from {} until now.").format(
@@ -271,6 +274,7 @@ def _mark_reported(connection: Connection, subscription_id: int, progress: _Prog
     """
     run_sql(connection, advance_watch_reports)
     store_deferred_events(connection, subscription_id, progress.deferred_ids)
+    mark_pauses_reported(connection, subscription_id, progress.paused_alert_ids)
 
 
 def _read_position_at(connection: Connection, subscription_id: int, until: datetime) -> int:

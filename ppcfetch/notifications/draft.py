@@ -24,6 +24,7 @@ from ppcfetch.notifications.introductions import (
     read_existing_advertisers,
 )
 from ppcfetch.notifications.items import NotificationItem
+from ppcfetch.notifications.paused_alerts import PauseNotes, read_pause_notes
 from ppcfetch.notifications.period import Period, read_period
 from ppcfetch.notifications.subscriptions import Subscription
 from ppcfetch.notifications.unreported_news import UnreportedNews, read_unreported_news
@@ -39,6 +40,7 @@ class Draft:
     period: Period
     followed: FollowedDomains
     watch_notes: WatchNotes  # Sentences about scheduled checks, such as "Checks have resumed".
+    pause_notes: PauseNotes  # Sentences about brand alerts that have been paused.
     brands: UnreportedBrandNews
     news: UnreportedNews
     third_parties: AdvertisersByDomain  # Who already advertises for the newly covered domains.
@@ -76,6 +78,9 @@ def read_draft(connection: Connection, subscription: Subscription, *, is_test: b
     watch_notes = read_watch_notes(
         connection, subscription.id, user_id, may_reach_client=subscription.may_reach_client
     )
+    pause_notes = read_pause_notes(
+        connection, subscription.id, may_reach_client=subscription.may_reach_client
+    )
     # A domain is also new if its first check has just ended, or if that check has read only some
     # of the ads and waits for the user's agreement or for searches.
     new_domains = {*followed.added, *news.newly_tracked, *watch_notes.partly_read}
@@ -90,6 +95,7 @@ def read_draft(connection: Connection, subscription: Subscription, *, is_test: b
         period=period,
         followed=followed,
         watch_notes=watch_notes,
+        pause_notes=pause_notes,
         brands=brands,
         news=news,
         third_parties=third_parties,

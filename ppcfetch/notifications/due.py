@@ -21,6 +21,7 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.notifications.due_facts import read_candidates, read_due_facts
 from ppcfetch.notifications.due_rule import Candidate, DueAction, decide, is_quiet
 from ppcfetch.notifications.frequency import BATCHING_DELAY, Frequency, next_time
+from ppcfetch.notifications.paused_alerts import record_alerts_relied_on
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import enqueue_jobs, promote
@@ -46,6 +47,7 @@ def queue_due(engine: Engine, every: timedelta | None = None) -> int:
     with translate_db_errors(), engine.begin() as connection:
         record_late_reasons(connection)
         _repair_future_times(connection)
+        record_alerts_relied_on(connection)
         if is_closed_after_restore(connection):
             return 0
         queued_count = _queue_due_jobs(connection)

@@ -26,6 +26,7 @@ from ppcfetch.followed import (
 )
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.notifications.due_rule import QUIET_AFTER, Candidate, SubscriptionFacts
+from ppcfetch.notifications.paused_alerts import UNREPORTED_PAUSES_SQL
 
 
 def read_candidates(connection: Connection) -> Sequence[Candidate]:
@@ -56,7 +57,8 @@ def read_candidates(connection: Connection) -> Sequence[Candidate]:
                         FROM ({visible_list_entries_sql(t"subscriptions.user_id")}) listed
                         WHERE listed.list_id = subscriptions.list_id
                     ))
-            ) AS has_watch_notices
+            ) AS has_watch_notices,
+            rhythm = 'at once' AND EXISTS ({UNREPORTED_PAUSES_SQL}) AS has_paused_alerts
         FROM subscriptions
         JOIN users ON users.id = subscriptions.user_id,
         clock_timestamp() AS clock (now)

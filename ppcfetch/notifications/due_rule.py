@@ -36,6 +36,8 @@ class Candidate(NamedTuple):
     is_disabled: bool = False
     has_watch_notices: bool = False
     """Whether a watch has an unreported change of status, such as that its checks have stopped."""
+    has_paused_alerts: bool = False
+    """Whether a brand alert is paused, and no notification has said so yet."""
 
 
 class SubscriptionFacts(NamedTuple):
@@ -81,7 +83,8 @@ def decide(candidate: Candidate, facts: SubscriptionFacts, *, has_stopped: bool)
         candidate.sent_at is not None and candidate.sent_at > candidate.now - REMIND_EVERY
     )
     needs_reminder = has_stopped and facts.has_domains and not was_reminded
-    if candidate.has_watch_notices or needs_reminder or _is_ready(facts, candidate.now):
+    has_notices = candidate.has_watch_notices or candidate.has_paused_alerts
+    if has_notices or needs_reminder or _is_ready(facts, candidate.now):
         return DueAction.SEND
     return DueAction.NOTHING
 

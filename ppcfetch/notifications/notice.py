@@ -199,6 +199,8 @@ class Notice:
     """The serial number of the last event covered; None in some stored notices."""
     watch_position: int = 0
     """The serial number of the last `watch_notices` row covered, such as a late check."""
+    paused_alert_ids: tuple[int, ...] = ()
+    """The brand alerts whose pause this notice reports."""
     advertisers: tuple[str, ...] = ()
     """The IDs of the advertisers named, so that the notice is rebuilt if a name must be hidden."""
     is_test: bool = False

@@ -60,7 +60,7 @@ def _choose_content(draft: Draft) -> Notice | None:
     """Open with news, or else with a problem. Without either, send only on the user's request."""
     coverage = read_coverage(draft)
     outages = _describe_outages(draft)
-    problems = [*outages, *draft.watch_notes.sentences]
+    problems = [*outages, *draft.pause_notes.sentences, *draft.watch_notes.sentences]
     if _has_news(draft):
         notice = write_news_notice(draft, coverage)
         return replace(notice, notes=(*problems, *notice.notes))
@@ -68,6 +68,8 @@ def _choose_content(draft: Draft) -> Notice | None:
         subject, is_warning = draft.watch_notes.subject, draft.watch_notes.is_warning
         if outages:
             subject, is_warning = _("Something has stopped working"), True
+        elif draft.pause_notes.sentences:
+            subject, is_warning = draft.pause_notes.subject, True
         notes = (*problems[1:], *coverage.notes())
         return Notice(subject=subject, lead=problems[0], is_warning=is_warning, notes=notes)
     if coverage.newly_failing:
@@ -139,6 +141,7 @@ def _with_closing(draft: Draft, notice: Notice) -> Notice:
         path=f"/watch?{draft.query_string}",
         position=draft.period.last_position,
         watch_position=draft.watch_notes.position,
+        paused_alert_ids=draft.pause_notes.alert_ids,
     )
     if not is_weekly_mail:
         return notice

@@ -157,7 +157,7 @@ def change_account(person: str) -> Response:
     sentences = [CHANGES[change].format(user.email)]
     if change is AuditAction.DISABLE_USER:
         sentences += ops_services().catalogue.read(describe_suspended, user.id)
-    change_user(ops_services().writing, EmailAddress(user.email), audit_entry)
+    sentences += change_user(ops_services().writing, EmailAddress(user.email), audit_entry)
     return redirect_with_flash("ops.list_accounts", " ".join(sentences))
 
 

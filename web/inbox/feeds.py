@@ -7,15 +7,17 @@ the user's brand that a brand alert has found.
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from uuid import UUID
 from xml.etree import ElementTree as ET
 
 from flask import Response, render_template, request, url_for
+from markupsafe import escape
 
 from ppcfetch.brand_alerts.news import BrandNews
 from ppcfetch.catalogue.wordings import group_into_cards
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.events.kinds import MAX_AD_IDS
 from ppcfetch.formatting import _
@@ -27,6 +29,7 @@ from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
 from ppcfetch.watches.domain_status import read_now
+from ppcfetch.watches.paused import read_paused_alerts
 from web.http.targets import parse_path_target
 from web.http.visitor import keep_private, services
 from web.inbox.selection import parse_whole_number
@@ -99,7 +102,10 @@ def watch_feed(feed: UUID, kind: str) -> Response:
     events = services().catalogue.read(read_feed_events, owner, USER_FEED_AGE)
     page_url = url_for("pages.home", _external=True)
     title = _("What is new on your domains")
-    return FORMATS[kind](_build_feed(title, page_url, events, is_personal=True))
+    news = _build_feed(title, page_url, events, is_personal=True)
+    paused_alerts = services().catalogue.read(read_paused_alerts, owner)
+    pauses = [_pause_item(brand, active_at) for brand, active_at in paused_alerts.items()]
+    return FORMATS[kind](replace(news, items=[*pauses, *news.items]))
 
 
 def _build_feed(title: str, page_url: str, events: Sequence[Event], *, is_personal: bool) -> Feed:
@@ -180,6 +186,18 @@ def _brand_item(entry: FeedEntry) -> FeedItem:
         title=title,
         updated=first.found_at,
         html=render_template("inbox/brand_entry.html", found=findings),
+    )
+
+
+def _pause_item(brand: DomainName, active_at: datetime) -> FeedItem:
+    """Return the entry for a paused brand alert. Feed readers show it once for each pause."""
+    text = _("Only the team can use brand alerts. Ask an operator to make you a colleague.")
+    return FeedItem(
+        page_url=url_for("pages.home", _anchor="paused", _external=True),
+        title=_("Your brand alert for {} is paused").format(brand.unicode),
+        updated=active_at,
+        html=escape(text),
+        entry_id=f"{ENTRY_ID_PREFIX}/brands/{brand.name}#paused-{_id_timestamp(active_at)}",
     )
 
 

@@ -1,5 +1,8 @@
-"""`doctor` names the guests whose brand alerts are paused."""
+"""The commands say whose brand alerts are paused."""
 
+import json
+
+import pytest
 from sqlalchemy import text
 
 from ppcfetch.guests import record_whether_public
@@ -26,3 +29,16 @@ def test_doctor_names_guests_with_brand_alerts_unless_the_site_is_public(command
     assert commands.findings()["guests"]["found"] == (
         "the brand alerts and watched advertisers of guest@mail.example are paused"
     )
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize(("is_public", "mentions"), [(False, 1), (True, 0)])
+def test_leaving_the_team_mentions_the_pause_but_asks_nothing(commands, is_public, mentions):
+    with commands.database.engine.begin() as connection:
+        connection.execute(text(_ALERTS))
+    record_whether_public(commands.database.engine, is_public)
+
+    result = commands.run("user", "colleague", "colleague@mail.example", "--undo", "--json")
+
+    assert json.loads(result.stdout)["colleague"] is False
+    assert result.stderr.count("1 brand alert is paused") == mentions

@@ -263,6 +263,26 @@ def test_a_guests_brand_alerts_and_advertisers_are_paused_until_a_remedy(private
     assert SECRET.name in site.signed_in().get(f"/brands/{DOMAIN}").text
 
 
+@pytest.mark.proof
+def test_the_console_and_the_feed_say_that_an_alert_is_paused(private):
+    private.join_team()
+    feed = private.services.visits.note(ADA.id).feed
+    operator, person = private.signed_in(OPERATOR), f"/ops/people/{ADA.id}"
+
+    def pauses_in_feed():
+        items = private.visitor().get(f"/watch/{feed}.json").json["items"]
+        return [item["id"] for item in items if "is paused" in item["title"]]
+
+    assert pauses_in_feed() == []
+    assert "watched advertisers are paused" in operator.get(person).text
+    send(operator, person, person, change="remove colleague")
+
+    assert "1 brand alert is paused" in operator.get("/ops/people").text
+    [entry_id] = pauses_in_feed()
+    update_alerts(private.engine, timedelta(0))
+    assert pauses_in_feed() == [entry_id]
+
+
 def test_pausing_an_alert_keeps_its_findings_in_a_sent_report_but_out_of_a_new_one(site):
     store_month(site)
     link = link_of(site.signed_in())
