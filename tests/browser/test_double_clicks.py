@@ -105,6 +105,10 @@ def manage_own_account(eve):
     eve.press("Create key", name="reports")
     eve.sees(eve.site.run("SELECT prefix FROM api_keys")[0].prefix)
     assert eve.count("api_keys") == 1
+    eve.press("Delete reports")
+    eve.sees("use the key “reports” lose their access for good")
+    eve.press("Delete the key")
+    eve.sees("The API key is deleted.")
 
     eve.page.goto("/account/second-factor")
     key = eve.page.locator("#key").inner_text().replace(" ", "")
