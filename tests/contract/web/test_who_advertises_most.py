@@ -19,7 +19,6 @@ from tests.contract.web.test_running_ads import (
     STALE,
     STOPPED,
     batch,
-    select,
     store_rivals,
 )
 from tests.contract.web.test_volume_changes import next_notice
