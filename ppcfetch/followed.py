@@ -63,6 +63,11 @@ def list_entry_sql(list_id: int | Template, domain: Template) -> Template:
     """
 
 
+def is_list_client_sql(list_id: int | Template, domain: Template) -> Template:
+    """Return the condition that a domain is a client of a list, without any permission check."""
+    return t"EXISTS ({list_entry_sql(list_id, domain)} AND NOT is_rival)"
+
+
 # --- Brand alerts ---
 
 # The brand alerts that are not paused. A guest's alerts are paused; see `ppcfetch.guests`.

@@ -14,7 +14,7 @@ from sqlalchemy import Engine
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.followed import editable_lists_sql
+from ppcfetch.followed import editable_lists_sql, is_list_client_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -90,10 +90,7 @@ class OfferLinks:
 
     def add_client_url(self, list_id: int, user_id: int, client: DomainName) -> None:
         """Create the URL of a client's table, unless it exists. Raises: NotFound, NotAllowedNow."""
-        is_client = t"""
-            SELECT FROM list_domains
-            WHERE list_id = {list_id} AND domain = {client.name} AND NOT is_rival
-        """
+        select_is_client = t"SELECT {is_list_client_sql(list_id, t'{client.name}')}"
         upsert = t"""
             INSERT INTO offer_links (list_id, user_id, domains_secret, client_secrets)
             VALUES (
@@ -106,7 +103,7 @@ class OfferLinks:
         """
         with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
-            if not run_sql(connection, t"SELECT EXISTS ({is_client})").scalar():
+            if not run_sql(connection, select_is_client).scalar():
                 raise NotAllowedNow(_("{} is no client of this list.").format(client.unicode))
             if run_sql(connection, upsert).rowcount:
                 log_edit(connection, list_id, user_id, "made a CSV address")
@@ -164,9 +161,7 @@ class OfferLinks:
             CROSS JOIN jsonb_each_text(client_secrets) AS urls (client, client_secret)
             WHERE sha256(decode(client_secret, 'escape')) = {token_hash(secret)}
                 AND {_MAY_STILL_EDIT_SQL}
-                AND (list_id, client) IN (
-                    SELECT list_id, domain FROM list_domains WHERE NOT is_rival
-                )
+                AND {is_list_client_sql(t"offer_links.list_id", t"urls.client")}
         """
         with translate_db_errors(), self._engine.connect() as connection:
             row = run_sql(connection, query).one_or_none()
