@@ -215,23 +215,30 @@ def _read_known_days(
     today = rows[0].today
     maybe_late = []
     for row in rows:
-        if row.cause in {_LATE, _UNREAD}:
+        if row.unknown_because in {_LATE, _UNREAD}:
             maybe_late += row.domains.split()
     slack_days = _read_slack_days(connection, maybe_late)
 
     domains_by_kind = defaultdict[_WarningKind, dict[str, date | None]](dict)
     for row in rows:
-        if row.cause is None:
+        if row.domains is None:
             continue
         names = row.domains.split()
-        if row.cause in {_LATE, _UNREAD} and row.known_until:
+        unknown_names = names if row.unknown_because else []
+        if row.unknown_because in {_LATE, _UNREAD} and row.known_until:
             age = (today - row.known_until).days
-            if row.cause == _UNREAD:
+            if row.unknown_because == _UNREAD:
                 age = (last_day - row.known_until).days
-            names = [name for name in names if age > slack_days.get(name, _MIN_SLACK_DAYS)]
-        if names:
-            kind = _WarningKind(row.known_until is not None, row.has_unknown_days, row.cause)
-            domains_by_kind[kind].update(dict.fromkeys(names, row.known_until))
+            unknown_names = [name for name in names if age > slack_days.get(name, _MIN_SLACK_DAYS)]
+        has_known_until = row.known_until is not None
+        if unknown_names:
+            kind = _WarningKind(has_known_until, has_unknown_days=True, cause=row.unknown_because)
+            domains_by_kind[kind].update(dict.fromkeys(unknown_names, row.known_until))
+        # A schedule explains unknown days, but not the older ads that are missing.
+        if row.incomparable_because and (other_names := set(names).difference(unknown_names)):
+            cause = row.incomparable_because
+            kind = _WarningKind(has_known_until, has_unknown_days=False, cause=cause)
+            domains_by_kind[kind].update(dict.fromkeys(other_names, row.known_until))
 
     warnings = []
     for kind in sorted(domains_by_kind):
@@ -244,7 +251,7 @@ def _read_known_days(
 def _read_domain_states(
     connection: Connection, names_sql: Template, first_day: date, last_day: date
 ) -> Sequence[Row[Any]]:
-    """Return one row per group of domains with the same `known_until` and `cause` for a warning.
+    """Return one row per group of domains with the same `known_until` and causes for a warning.
 
     `domains` has their names, separated by spaces. It is null if they need no warning.
     """
@@ -269,16 +276,13 @@ def _read_domain_states(
         OFFSET 0  -- Makes PostgreSQL compute each column once, however often it is used.
     """
     groups = t"""
-        SELECT known_until, cause, has_unknown_days,
+        SELECT known_until, unknown_because, incomparable_because,
             {today} AS today,
-            string_agg(name, ' ') FILTER (WHERE cause IS NOT NULL) AS domains
-        FROM (
-            SELECT name, known_until,
-                unknown_because IS NOT NULL AS has_unknown_days,
-                coalesce(unknown_because, incomparable_because) AS cause
-            FROM ({state_of_each_domain}) states
-        ) causes
-        GROUP BY known_until, cause, has_unknown_days
+            string_agg(name, ' ') FILTER (
+                WHERE unknown_because IS NOT NULL OR incomparable_because IS NOT NULL
+            ) AS domains
+        FROM ({state_of_each_domain}) states
+        GROUP BY known_until, unknown_because, incomparable_because
     """
     return run_sql(connection, groups).all()
 

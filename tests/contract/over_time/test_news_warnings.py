@@ -156,3 +156,19 @@ def test_the_domains_that_a_sentence_does_not_name_are_counted(start):
     [sentence] = read(read_news_limits, domains, TODAY, TODAY).warnings
 
     assert "d.example, e.example and 1 more may be missing" in plain(sentence)
+
+
+def test_a_weekly_schedule_excuses_unread_days_but_not_a_cut_listing(start):
+    readers = Readers(start, broke_off_twice, MOSTLY_OLD)
+    readers.site.postgres.run("UPDATE lists SET refresh_every = '7 days'")
+
+    def warnings():
+        with readers.site.worker.engine.connect() as connection:
+            limits = read_news_limits(connection, [SHOP], TODAY, TODAY + 6 * DAY)
+        return list(map(plain, limits.warnings))
+
+    readers.checker.passes(7 * DAY)
+    before_next_check = warnings()
+    readers.checker.check()
+
+    assert [before_next_check, warnings()] == [[NO_NEWS.format(SHOP) + BREAKS_OFF]] * 2
