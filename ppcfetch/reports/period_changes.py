@@ -165,8 +165,8 @@ def _with_limits(
         if first_check_day > period.last:
             if name not in with_warning:
                 template = _(
-                    "The ads’ dates show no launch or stop. Their words before our first check on"
-                    " {} are unknown."
+                    "Our first check on {} found no launch or confirmed stop in this period. The"
+                    " ads’ words before that check are unknown."
                 )
                 limit = template.format(day_in_words(first_check_day, period.last))
                 changes[name] = PeriodChanges(limit=limit)

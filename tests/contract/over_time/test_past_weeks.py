@@ -175,8 +175,8 @@ def test_a_first_check_tells_each_change_in_the_week_of_its_own_date(player):
     assert "launched 26" in before.cells(oak)["changes"]
     assert "20% Off" in before.cells(elm)["changes"]
     assert before.cells(fir)["changes"] == (
-        "The ads’ dates show no launch or stop. Their words before our first check on 16 June are"
-        " unknown."
+        "Our first check on 16 June found no launch or confirmed stop in this period. The ads’"
+        " words before that check are unknown."
     )
     assert before.row(fir)["main_offers"] == "Lamps From £19"
     assert [first.row(shop)["changes"] for shop in shops] == [[], [], []]
@@ -191,6 +191,19 @@ def test_a_first_check_tells_each_change_in_the_week_of_its_own_date(player):
     assert "found no offer" not in expired.page()
     assert "had dropped the ads of this period" in expired.get("/offers.csv").text
     assert Week(player, 14 - 365 - 6).row(fir)["main_offers"] == "Lamps From £19"
+
+
+def test_a_new_clients_table_does_not_deny_a_provisional_stop(player):
+    oak = Shop("Oak")
+    oak.runs(40, "Made to Last", last=8)
+    player.play_day(day_of(14), [oak.listing(14)])
+
+    table = Week(player, 7).load(create_client_address(player, "client.example"))
+
+    assert table[oak.domain]["Changes"] == (
+        "Running ads: none since 10 June (provisional). Our first check on 16 June found no launch"
+        " or confirmed stop in this period. The ads’ words before that check are unknown."
+    )
 
 
 def test_a_row_tells_a_provisional_stop_and_once_a_rival_that_names_the_client(player):
