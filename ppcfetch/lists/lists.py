@@ -318,7 +318,13 @@ class Lists:
             return _extend_list(connection, list_id, user_id, domains, rivals=rivals)
 
     def set_role(
-        self, list_id: int, user_id: int, domains: Sequence[DomainName], role: Role
+        self,
+        list_id: int,
+        user_id: int,
+        domains: Sequence[DomainName],
+        role: Role,
+        *,
+        accepts_losses: bool = True,
     ) -> int:
         """Make domains clients or rivals; return how many of them are in the list."""
         names = [domain.name for domain in domains]
@@ -333,7 +339,8 @@ class Lists:
                 new_clients = run_sql(connection, rivals).scalars().all()
                 untick_in_reports(connection, list_id, new_clients)
             else:
-                revoke_client_tables(connection, list_id, names)
+                with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
+                    revoke_client_tables(connection, list_id, names)
             update = t"""
                 UPDATE list_domains SET is_rival = {is_rival}
                 WHERE list_id = {list_id} AND domain = ANY(CAST({names} AS text[]))

@@ -46,6 +46,7 @@ class _Kind(StrEnum):
     PRESET = "preset"
     SAVED_AD = "saved ad"
     SPREADSHEET = "spreadsheet"
+    CLIENT_TABLE = "client table"
     SUBSCRIPTION = "subscription"
     ANY_SUBSCRIPTION = "subscription of account"
     ATTACHED_ALERT = "attached alert"
@@ -166,6 +167,10 @@ def _read_dependents(connection: Connection, list_id: int, user_id: int) -> set[
             SELECT {_Kind.SPREADSHEET}, CAST(user_id AS text), user_id
             FROM offer_links WHERE list_id = {list_id}
             UNION ALL
+            SELECT {_Kind.CLIENT_TABLE}, concat(user_id, ':', client), user_id
+            FROM offer_links CROSS JOIN jsonb_object_keys(client_secrets) AS client
+            WHERE list_id = {list_id}
+            UNION ALL
             SELECT {_Kind.SUBSCRIPTION}, CAST(id AS text), user_id
             FROM subscriptions WHERE list_id = {list_id}
             UNION ALL
@@ -252,6 +257,9 @@ def _read_account_dependents(
             SELECT {_Kind.SPREADSHEET}, concat(user_id, ':', list_id), user_id, list_id
             FROM offer_links
             UNION ALL
+            SELECT {_Kind.CLIENT_TABLE}, concat_ws(':', user_id, list_id, client), user_id, list_id
+            FROM offer_links CROSS JOIN jsonb_object_keys(client_secrets) AS client
+            UNION ALL
             SELECT {_Kind.ANY_SUBSCRIPTION}, CAST(id AS text), user_id, list_id FROM subscriptions
             UNION ALL
             SELECT {_Kind.ATTACHED_ALERT}, CAST(id AS text), user_id, list_id
@@ -304,6 +312,11 @@ def _describe_losses(lost: Counter[str]) -> list[str]:
             counts[_Kind.SPREADSHEET],
             "{} secret address for a spreadsheet stops working.",
             "{} secret addresses for spreadsheets stop working.",
+        ),
+        _Kind.CLIENT_TABLE: plural(
+            counts[_Kind.CLIENT_TABLE],
+            "{} formula for a client’s table stops working for good.",
+            "{} formulas for clients’ tables stop working for good.",
         ),
         _Kind.SUBSCRIPTION: plural(
             counts[_Kind.SUBSCRIPTION],

@@ -56,14 +56,23 @@ def set_role(list_id: int) -> Response:
     """Give the submitted domains the submitted role in a list."""
     role = submitted_role()
     domains = submitted_draft().domains  # The form's text is parsed like that of a new list.
-    updated = services().lists.set_role(list_id, require_user().id, domains, role)
+    back = url_for("lists.edit", list_id=list_id)
+    try:
+        updated = services().lists.set_role(
+            list_id, require_user().id, domains, role, accepts_losses=accepts_losses()
+        )
+    except UnacceptedLosses as error:  # Only a client that becomes a rival loses anything.
+        question = plural(len(domains), "Make {} domain a rival?", "Make {} domains rivals?")
+        return ask_to_accept(
+            error.losses, question=question, button=_("Change the role"), back=back
+        )
     if role is Role.RIVAL:
         message = plural(updated, "{} domain is a rival now.", "{} domains are rivals now.")
     else:
         message = plural(updated, "{} domain is a client now.", "{} domains are clients now.")
     if missing := len(domains) - updated:
         message += " " + plural(missing, "{} is not in this list.", "{} are not in this list.")
-    return redirect_to(url_for("lists.edit", list_id=list_id), message)
+    return redirect_to(back, message)
 
 
 @blueprint.post("/roles")

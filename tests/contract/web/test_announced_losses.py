@@ -65,6 +65,16 @@ def test_removing_a_rival_asks_only_if_something_is_lost(site, ada):
     ]
 
 
+@pytest.mark.parametrize("action", ["remove", "roles"])
+def test_a_client_loses_its_formulas_only_after_a_warning(site, ada, bob, action):
+    for editor in (ada, bob):
+        send(editor, "/lists/5/table/address", "/account", client=CLIENT)
+
+    assert losses_of(site, ada, f"/lists/5/{action}", domains=CLIENT, role="rival") == [
+        "2 formulas for clients’ tables stop working for good."
+    ]
+
+
 def test_a_colleagues_links_count_too(site, ada, bob):
     link_of(bob)
 

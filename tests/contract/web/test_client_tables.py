@@ -105,7 +105,7 @@ def test_an_address_ends_for_good_when_its_client_is_no_longer_one(site, team):
     path = create(bob)
 
     for role in ("rival", "client"):
-        send(ada, "/lists/5/roles", "/account", domains=CLIENT, role=role)
+        send(ada, "/lists/5/roles", "/account", domains=CLIENT, role=role, accept_losses="yes")
     assert site.visitor().get(path).status_code == 404
 
     create(bob)
