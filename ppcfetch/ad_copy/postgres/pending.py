@@ -18,14 +18,17 @@ In the SQL, `OFFSET 0` makes PostgreSQL run a subquery as one index lookup per o
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, datetime, timedelta
+from itertools import product
 from typing import Literal, NamedTuple
 
+import msgspec
 from sqlalchemy import Connection
 
 from ppcfetch.ad_copy.postgres.older_ads import OlderAds, awaits_rereading, read_coverage
 from ppcfetch.catalogue.figures import new_ad_cutoff
 from ppcfetch.days import archive_day, archive_day_sql
 from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.text.prices.terms import OfferKind, Terms, changed_terms
 
 OCR_RETRY_TIMEOUT = timedelta(days=7)
 """How long versions wait for OCR to retry older pictures, in case the OCR worker has stopped."""
@@ -212,7 +215,11 @@ def read_pending_ids(
 
 
 def read_swapped_offers(connection: Connection, domain: str) -> tuple[int, ...]:
-    """Return the topics of the offers that pending edits have swapped, such as $80 and $60."""
+    """Return the topics of the offers that pending edits have swapped, such as $80 and $60.
+
+    An edit from $80 to 20% off changes no amount. It stays pending, so that its new offer is news
+    once a check has read all running ads.
+    """
     # One row for each distinct edit, with the ad's offers before and after it.
     edits_query = t"""
         SELECT DISTINCT previous.offer_topics AS before, edit.offer_topics AS after
@@ -226,12 +233,36 @@ def read_swapped_offers(connection: Connection, domain: str) -> tuple[int, ...]:
         ) previous
         WHERE edit.domain = {domain} AND edit.pending = 'news'
     """
-    topics: set[int] = set()
+    swaps = []
     for edit in run_sql(connection, edits_query):
         before, after = set(edit.before), set(edit.after)
         if before - after and after - before:
-            topics |= before ^ after
+            swaps.append((before - after, after - before))
+    if not swaps:
+        return ()
+
+    # All phrases of a topic have the same terms, and the topic is the ID of the first of them.
+    swapped = [topic for dropped, added in swaps for topic in dropped | added]
+    terms_query = t"""
+        SELECT id, CAST(terms AS text) AS terms FROM phrases
+        WHERE domain = {domain} AND id = ANY(CAST({swapped} AS integer[])) AND terms IS NOT NULL
+    """
+    terms = {}
+    for phrase in run_sql(connection, terms_query):
+        terms[phrase.id] = msgspec.json.decode(phrase.terms, type=Terms)
+
+    topics: set[int] = set()
+    for dropped, added in swaps:
+        pairs = product(dropped & terms.keys(), added & terms.keys())
+        if any(_changes_amount(terms[old], terms[new]) for old, new in pairs):
+            topics |= dropped | added
     return tuple(topics)
+
+
+def _changes_amount(old: Terms, new: Terms) -> bool:
+    if old.kind is new.kind and old.kind in {OfferKind.TRIAL, OfferKind.BUNDLE}:
+        return True  # Their numbers, as in "3 for 2", are not stored as amounts.
+    return bool(changed_terms(old, new))
 
 
 def _select_ready(

@@ -55,6 +55,17 @@ def test_an_edited_price_is_news_at_once_and_the_rest_waits_for_a_whole_check(cu
     ]
 
 
+def test_a_discount_that_replaces_a_price_is_news_after_a_whole_check(cut_from_the_start):
+    checker = cut_from_the_start(*saying(OLD_PRICE, 100, 101))
+    edited = saying("20% Off Sofas", 100, 101)
+
+    next_day(checker, *edited)
+    assert moves(checker) == []
+
+    next_day(checker, *edited, withheld=0)
+    assert ("new_offer", True) in moves(checker)
+
+
 def test_the_edit_of_an_ad_that_a_later_check_has_found_is_news_too(cut_from_the_start):
     checker = cut_from_the_start()
     next_day(checker, *saying(OLD_PRICE, 100, 101))
