@@ -83,6 +83,7 @@ class ListRecord(NamedTuple):
     values: dict[str, Any]
     """Its figures under the keys of `RECORD_COLUMNS`. Unknown values are None."""
     changes: PeriodChanges | None
+    counts: PeriodCounts
 
 
 def read_list_records(
@@ -122,7 +123,8 @@ def read_list_records(
     def build_record(row: ListedDomain) -> ListRecord:
         name = row.domain.name
         values = _build_values(row, countries.get(name, ()), takedowns.get(name), figures)
-        return ListRecord(row, values, figures.changes.get(name))
+        counts = figures.counts.get(name, PeriodCounts())
+        return ListRecord(row, values, figures.changes.get(name), counts)
 
     return map(build_record, rows)
 

@@ -121,9 +121,8 @@ def read_api_rows(list_id: int, period: ReportPeriod | None) -> list[Any]:
     has_ended = period is not None and is_over(period)
     read, viewer = services().catalogue.read, require_user().id
     api_rows = []
-    for row, record, _changes in read(
-        read_list_records, by_name, viewer, period, is_over=has_ended
-    ):
+    for listed in read(read_list_records, by_name, viewer, period, is_over=has_ended):
+        row, record = listed.row, listed.values
         # `record` has the file's columns. Add the fields that only the API has: `account` is the
         # `Verdict` itself, whereas the field `verdict` spells it as the file does.
         record.update(

@@ -1,6 +1,5 @@
 """The tools `list_lists` and `get_list`, which retell the user's lists and a list's table."""
 
-from collections.abc import Mapping
 from datetime import date
 from typing import Annotated, Any, Literal
 
@@ -8,7 +7,7 @@ from flask import url_for
 from pydantic import Field
 
 from ppcfetch.catalogue.extent import format_minimum
-from ppcfetch.days import archive_day, archive_today
+from ppcfetch.days import archive_day
 from ppcfetch.formatting import day, number, plural
 from ppcfetch.lists.choice import RowChoice, Sort
 from ppcfetch.lists.clients import read_first_clients
@@ -17,6 +16,7 @@ from ppcfetch.news.queries.selection import read_tracking_began
 from ppcfetch.reports.list_records import ListRecord, read_list_records
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.period_changes import PeriodChanges
+from ppcfetch.reports.period_counts import PeriodCounts
 from ppcfetch.reports.report import MAX_COMPARED
 from ppcfetch.verdicts.words import VERDICT_LABELS
 from web.api.questions import Day, Question
@@ -142,13 +142,13 @@ def _choose_period(arguments: ListChoice) -> ReportPeriod:
 
 def _describe_row(list_record: ListRecord, period: ReportPeriod, news_cause: str) -> list[str]:
     """Return the lines about one domain."""
-    row, record, changes = list_record
+    row, record, changes, counts = list_record
     if row.checked_at is None and not row.extent.is_partial:
         if row.is_being_checked or row.attempted_at:
             return ["No check is complete yet, so its ads are unknown. get_domain says why."]
         return [never_checked(row.domain)]
 
-    lines = [_describe_payers(row), _describe_counts(row, record, period)]
+    lines = [_describe_payers(row), _describe_counts(row, counts, period)]
     lines.append(describe_offers(record["main_offers"]))
     lines += _describe_changes(changes)
     if record["are_offers_compared"] is False and not news_cause:
@@ -173,26 +173,25 @@ def _describe_payers(row: ListedDomain) -> str:
     return f"Who paid in the 30 days to {checked_on}: {payers}."
 
 
-def _describe_counts(row: ListedDomain, record: Mapping[str, Any], period: ReportPeriod) -> str:
+def _describe_counts(row: ListedDomain, counted: PeriodCounts, period: ReportPeriod) -> str:
     """Return a line such as "Running ads: 45 on 3 May 2026, at least 21 on 10 May 2026."."""
-    known_until = row.extent.known_until
     counts: dict[date, str] = {period.day_before: "unknown", period.last: "unknown"}
-    if record["running_ads_at_start"] is not None:
+    if counted.running_ads_at_start is not None:
         counts[period.day_before] = format_minimum(
-            record["running_ads_at_start"], is_lower_bound=record["is_start_minimum"]
+            counted.running_ads_at_start, is_lower_bound=bool(counted.is_start_minimum)
         )
-    if record["running_ads_at_end"] is not None:
+    if counted.counted_on and counted.running_ads_at_end is not None:
         # If the period's last days are unknown, this is the count of the last known day.
-        counts[min(period.last, known_until or archive_today())] = format_minimum(
-            record["running_ads_at_end"], is_lower_bound=record["is_end_minimum"]
+        counts[counted.counted_on] = format_minimum(
+            counted.running_ads_at_end, is_lower_bound=bool(counted.is_end_minimum)
         )
     if row.extent.running:
         counts.setdefault(row.extent.running.day, str(row.extent.running))
 
     dated_counts = [f"{count} on {day(counted_on)}" for counted_on, count in sorted(counts.items())]
     line = f"Running ads: {', '.join(dated_counts)}"
-    if record["running_ads_remark"]:
-        line += f" ({record['running_ads_remark']})"
+    if counted.running_ads_remark:
+        line += f" ({counted.running_ads_remark})"
     return f"{line}."
 
 
