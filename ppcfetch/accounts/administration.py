@@ -18,7 +18,6 @@ from sqlalchemy import Connection, Engine
 from ppcfetch.accounts.passwords import NO_PASSWORD, Passwords
 from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.users import EmailAddress, User, Users, add_user, sign_out, store_password
-from ppcfetch.checks.billing.outsiders import keep_as_payer
 from ppcfetch.checks.lifecycle.postgres.requesters import withdraw_look_ups
 from ppcfetch.errors import NotAllowedNow, NotFound, UnacceptedLosses
 from ppcfetch.formatting import _
@@ -250,11 +249,9 @@ def delete_user(
         user_id = _lock_user_id(connection, email)
 
     # 2. Withdraw from checks while they still name their payer, so that their cost can pass to
-    # other users. Each of these steps has its own transactions.
+    # other users. These functions have their own transactions.
     cancel_orphans(engine, user_id, is_leaving=True)
     withdraw_look_ups(engine, user_id)
-    with translate_db_errors(), engine.begin() as connection:
-        keep_as_payer(connection, user_id)
 
     # 3. Delete the account. The locks of step 1 have been released, so its tests are repeated.
     with translate_db_errors(), engine.begin() as connection:

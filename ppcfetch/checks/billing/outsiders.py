@@ -31,7 +31,7 @@ def limits_outsiders(connection: Connection, per_day: int | None) -> bool:
 
 
 def is_limited_outsider(connection: Connection, user_id: int | None, per_day: int | None) -> bool:
-    """Return whether this limit applies to a user. It does to a deleted user, whose ID is None."""
+    """Return whether this limit applies to a user. It does to a deleted user, and to None."""
     query = t"SELECT {_limits_outsiders_sql(per_day)} AND NOT {is_in_team(t'{user_id}')}"
     return bool(run_sql(connection, query).scalar())
 
@@ -53,25 +53,6 @@ def describe_outsiders_limit(
         " again {}."
     )
     return template.format(quota.describe_outsiders_renewal())
-
-
-def keep_as_payer(connection: Connection, user_id: int) -> None:
-    """Name an outsider whose account is about to be deleted as the payer of their active checks.
-
-    The checks of a shared list outlive its owner. Without a user, they would look like an
-    operator's import, which has no limit.
-    """
-    name_payer = t"""
-        WITH locked_jobs AS (
-            SELECT jobs.id FROM fetches JOIN jobs ON jobs.id = fetches.job_id
-            WHERE asked_by = {user_id} AND fetches.state = 'active' AND reason <> 'schedule'
-                AND payer IS NULL AND EXISTS (SELECT FROM quota) AND NOT {is_in_team(user_id)}
-            ORDER BY jobs.id
-            FOR UPDATE OF jobs
-        )
-        UPDATE jobs SET payer = {str(user_id)} WHERE id = ANY(ARRAY(SELECT id FROM locked_jobs))
-    """
-    run_sql(connection, name_payer)
 
 
 def _limits_outsiders_sql(per_day: int | None) -> Template:
