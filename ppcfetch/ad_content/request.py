@@ -266,13 +266,19 @@ class ContentRequests:
         return True
 
     def request_details(
-        self, advertiser_id: str, creative_id: str, user_id: int, *, pool: Pool = Pool.INTERACTIVE
+        self,
+        advertiser_id: str,
+        creative_id: str,
+        user_id: int,
+        *,
+        pool: Pool = Pool.INTERACTIVE,
+        pages_per_day: int | None = None,
     ) -> bool:
         """Queue the download of an ad's details: countries, variants and audience.
 
         Return whether a job is reading them; False if they were read within the last day, or failed
         within the last hour.
-        Raises: NotFound; NotAllowedNow if the user has too many active requests.
+        Raises: NotFound, BudgetUsed; NotAllowedNow if the user has too many active requests.
         """
         is_user_waiting = pool is Pool.INTERACTIVE
         with translate_db_errors(), self._engine.begin() as connection:
@@ -282,6 +288,7 @@ class ContentRequests:
                 job_id = find_active_job(connection, DETAILS, creative_id)
             if needs_details and job_id is None:
                 enforce_job_limit(connection, user_id, pool)
+                require_outsiders_left(connection, user_id, pages_per_day)
                 task = {"advertiser": advertiser_id, "creative": creative_id}
                 job = NewJob(DETAILS, task, creative_id, user_requester(user_id), pool)
                 job_id = enqueue_once(connection, job)

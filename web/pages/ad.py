@@ -41,7 +41,7 @@ from ppcfetch.news.queries.details import read_ads_by_key
 from ppcfetch.reports.offer_steps import OfferSteps, read_steps_of_ad
 from ppcfetch.reports.period import ReportPeriod
 from web.http.requests import require_feature
-from web.http.visitor import require_user, services
+from web.http.visitor import require_user, services, site
 from web.pages import blueprint
 from web.pages.visible_ad import read_visible_ad
 from web.rendering.formatting import ad_text, archive_ad
@@ -144,7 +144,9 @@ def request_details(advertiser_id: str, creative_id: str) -> Response:
     )
     advertiser, creative = (raw_id.replace("\0", "") for raw_id in (advertiser_id, creative_id))
     require_feature(Feature.DETAILS)
-    services().content.request_details(advertiser, creative, require_user().id)
+    services().content.request_details(
+        advertiser, creative, require_user().id, pages_per_day=site().pages_per_day
+    )
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from ppcfetch.accounts.administration import delete_user
 from ppcfetch.accounts.users import EmailAddress
+from ppcfetch.ad_content.job_guards import user_requester
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreached
 from ppcfetch.guests import record_whether_public
@@ -44,6 +45,10 @@ def look_up(site, person, domain):
     response = person.post(f"/domains/{domain}/refresh")
     site.worker.work()
     return response
+
+
+def use_up_limit(site):
+    site.postgres.run("INSERT INTO facts VALUES ('searches of outsiders', '500')")
 
 
 def delete(site, person):
@@ -128,7 +133,7 @@ def test_a_watch_goes_on_at_the_limit_even_if_a_guest_has_taken_its_check_over(s
     site.schedule()
     guest.post(f"/domains/{SMALL}/refresh")
     assert site.postgres.run("SELECT payer FROM jobs WHERE payer <> ''") == [(str(guest.id),)]
-    site.postgres.run("INSERT INTO facts VALUES ('searches of outsiders', '500')")
+    use_up_limit(site)
 
     site.worker.work()
 
@@ -193,3 +198,33 @@ def test_the_invitation_says_what_a_guest_can_spend(site):
 
     assert "spend 8 searches of the plan a day" in text_of(public.get("/ops/people"))
     assert "together spend up to a third of the plan" in text_of(private.get("/ops/people"))
+
+
+def test_the_details_of_an_ad_are_refused_with_the_reason(site, guest):
+    site.look_up(SMALL)
+    [(ad,)] = site.postgres.run("SELECT min(advertiser_id || '/' || creative_id) FROM ads")
+    use_up_limit(site)
+
+    page = guest.get(f"/ads/{ad}")
+    refused = guest.post(f"/ads/{ad}/details")
+
+    assert (refused.status_code, REFUSAL in text_of(refused)) == (409, True)
+    assert (REFUSAL in text_of(page), f"/ads/{ad}/details" in page.text) == (True, False)
+    assert site.ada.post(f"/ads/{ad}/details").status_code == 303
+
+
+@pytest.mark.parametrize("kind", ["placements", "evidence"])
+def test_countries_and_platforms_are_refused_with_the_reason(site, guest, kind):
+    site.look_up(SMALL)
+    [(advertiser_id,)] = site.postgres.run("SELECT min(advertiser_id) FROM ads")
+    use_up_limit(site)
+    address, form = f"/domains/{SMALL}/placements", {"count": 7}
+    if kind == "evidence":
+        address, form = f"/advertisers/{advertiser_id}/evidence", {"what": "countries"}
+    select_jobs = "SELECT requester FROM jobs WHERE kind = 'countries'"
+
+    refused = guest.post(address, **form)
+    site.ada.post(address, **form)
+
+    assert (refused.status_code, REFUSAL in text_of(refused)) == (409, True)
+    assert site.postgres.run(select_jobs) == [(user_requester(site.ada.id),)]
