@@ -233,7 +233,9 @@ def _select_old_checks(
         NOT ({is_needed_for_comparison}) AND NOT ({is_last_complete}) AND {has_successor}
     """
     # If a domain has no ads, no recent check and is not tracked, even its last check expires.
-    is_domain_unused = t"domains.ads = 0 AND domains.attempted_at < {cutoff} AND NOT {is_tracked}"
+    # `attempted_at` is null if all its checks were refused.
+    last_attempt = t"coalesce(domains.attempted_at, fetches.finished_at)"
+    is_domain_unused = t"domains.ads = 0 AND {last_attempt} < {cutoff} AND NOT {is_tracked}"
 
     query = t"""
         SELECT fetches.id, fetches.domain, fetches.finished_at,

@@ -31,7 +31,7 @@ from ppcfetch.archive.postgres.quota import (
 )
 from ppcfetch.checks.billing.allowance import PAYER_LIMITS, read_allowance
 from ppcfetch.checks.billing.outsiders import is_limited_outsider
-from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, OUTSIDERS_ERROR, CheckReason
 from ppcfetch.checks.lifecycle.postgres.shared_checks import read_shared_checks
 from ppcfetch.checks.lifecycle.shared_check import COMMAND, account_of
 from ppcfetch.checks.permits.front_jobs import ceiling_of_job, is_automatic, urgency_of_job
@@ -296,10 +296,9 @@ def _outsiders_error(job_row: Row[Any]) -> AgreementNeeded:
 
     The job does not wait, because waiting jobs would use up the next period's searches at once.
     """
-    message = "users outside the team have reached their joint limit of searches"
     if job_row.check_id is None or not job_row.pages:
-        return NothingToContinue(message)
-    return AgreementNeeded(f"{message}: the rest is read when a colleague asks for it")
+        return NothingToContinue(OUTSIDERS_ERROR)
+    return AgreementNeeded(f"{OUTSIDERS_ERROR}: the rest is read when a colleague asks for it")
 
 
 def _add_job_searches(connection: Connection, job_id: int, searches: int) -> None:

@@ -22,6 +22,8 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.queue.job import JobState
 
 CHECK_JOB = "walk"
+OUTSIDERS_ERROR = "users outside the team have reached their joint limit of searches"
+"""The error of a job that this limit has cancelled; see `billing.outsiders`."""
 
 REREAD_TOP_AFTER = timedelta(hours=1)
 """After a longer interruption, many ads have moved to the top, and a cursor may have expired."""
@@ -234,7 +236,8 @@ class Freshness:
     """The age of our data about a domain, which decides whether opening its page starts a check.
 
     `checked_at` is the time of the last complete check, and `attempted_at` that of the last check
-    with any outcome. In the methods, `window` is the maximum age of fresh data.
+    with any outcome, unless it was refused before its first page. In the methods, `window` is the
+    maximum age of fresh data.
     """
 
     checked_at: datetime | None

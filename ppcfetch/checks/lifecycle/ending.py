@@ -21,6 +21,7 @@ from enum import Enum, auto
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.checks.lifecycle.check import (
     CONFIRM_LOSS_AFTER,
+    OUTSIDERS_ERROR,
     CheckKind,
     CheckState,
     Shrinkage,
@@ -94,6 +95,12 @@ class EndedCheck:
         # A short check of a partly read domain does not get to the older ads either.
         is_finished_short_check = self.job_state is JobState.DONE and self.kind is CheckKind.SHORT
         return is_finished_short_check and self.partly_read_at is not None
+
+    @property
+    def was_refused(self) -> bool:
+        """Whether the limit of users outside the team has cancelled it before its first page."""
+        is_cancelled_unread = self.job_state is JobState.CANCELLED and not self.pages
+        return is_cancelled_unread and self.error == OUTSIDERS_ERROR
 
     @property
     def may_find_losses(self) -> bool:

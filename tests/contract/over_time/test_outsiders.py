@@ -10,6 +10,7 @@ from ppcfetch.ad_content.job_guards import user_requester
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreached
 from ppcfetch.guests import record_whether_public
+from tests.contract.database_rig import KEEPING
 from tests.contract.over_time.billed_rig import DAY, HOUR, RENEWAL
 from tests.contract.over_time.year.installation import Person
 from tests.support.archives.sources import set_plan
@@ -228,3 +229,27 @@ def test_countries_and_platforms_are_refused_with_the_reason(site, guest, kind):
 
     assert (refused.status_code, REFUSAL in text_of(refused)) == (409, True)
     assert site.postgres.run(select_jobs) == [(user_requester(site.ada.id),)]
+
+
+def test_a_colleague_s_visit_starts_the_check_that_the_limit_has_cancelled(site, guest):
+    guest.post("/lists", name="Shops", domains=f"{SMALL} {OTHER}")
+    use_up_limit(site)
+    site.worker.work()
+    assert site.states() == {SMALL: "cancelled", OTHER: "cancelled"}
+
+    assert "data-refresh" in site.page(SMALL)
+    site.ada.post(f"/domains/{SMALL}/refresh", visit="yes")
+    site.worker.work()
+
+    assert site.states()[SMALL] == "done"
+
+
+def test_a_domain_whose_only_check_the_limit_has_cancelled_expires(site, guest):
+    guest.post(f"/domains/{SMALL}/refresh")
+    use_up_limit(site)
+    site.worker.work()
+    site.postgres.passes(KEEPING.checks + DAY)
+
+    site.postgres.due.prune()
+
+    assert site.postgres.run("SELECT domain FROM domains") == []

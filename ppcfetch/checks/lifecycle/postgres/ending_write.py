@@ -43,7 +43,7 @@ UPDATE fetches SET
     END
 FROM domains, json_to_recordset(%(endings)s) AS ended (
     -- These are the keys of `_ending_row`, which explains them.
-    id bigint, state text, error text, at_ceiling boolean,
+    id bigint, state text, error text, at_ceiling boolean, was_refused boolean,
     as_of timestamptz, broke_off boolean, has_recent_gap boolean, keeps_old_mark boolean,
     fills_gap boolean, stays_short boolean, gap_before timestamptz, gap_after timestamptz,
     may_be_cut_since timestamptz,
@@ -70,7 +70,7 @@ RETURNING fetches.id, fetches.domain, fetches.finished_at, fetches.found,
     END AS mark,
     coalesce(ended.kept_total_lower, fetches.total_lower) AS total_lower,
     coalesce(ended.kept_total_upper, fetches.total_upper) AS total_upper,
-    ended.at_ceiling, ended.doubted_from,
+    ended.at_ceiling, ended.was_refused, ended.doubted_from,
     ended.stays_short, ended.gap_before, ended.gap_after, ended.may_be_cut_since
 """
 
@@ -80,7 +80,12 @@ _UPDATE_DOMAINS = b"""
 UPDATE domains SET
     -- After any check. `attempted_at` is the time of the last check with any outcome.
     -- It equals `checked_at` if that check was complete.
-    attempted_at = CASE WHEN saved.is_complete THEN saved.checked_at ELSE saved.finished_at END,
+    attempted_at = CASE
+        WHEN saved.is_complete THEN saved.checked_at
+        -- A recent attempt would keep a colleague's visit from starting a check.
+        WHEN saved.was_refused THEN domains.attempted_at
+        ELSE saved.finished_at
+    END,
     total_lower = coalesce(saved.total_lower, domains.total_lower),
     total_upper = coalesce(saved.total_upper, domains.total_upper),
     -- Until there is a complete check: when a check last stopped at its spending limit (ceiling).
@@ -170,6 +175,7 @@ def _ending_row(raw: RawConnection, check: EndedCheck, ending: Ending) -> dict[s
         "state": ending.state,
         "error": ending.error,
         "at_ceiling": check.at_ceiling,
+        "was_refused": check.was_refused,
         # What the check has read.
         "as_of": as_of,  # The time that the result of a slow check describes.
         "broke_off": coverage.broke_off,  # The archive's listing ended too early.
