@@ -28,6 +28,7 @@ from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.users import EmailAddress, User, UserAccount
+from ppcfetch.checks.billing.outsiders import describe_outsider_spending
 from ppcfetch.cli.terminal import (
     audit_entry,
     json_option,
@@ -129,6 +130,9 @@ def add(email: str, *, operator: bool, colleague: bool, link: bool, as_json: boo
         return
     role = " and is an operator" if added.operator else ""
     click.echo(f"{added.email} has an account{role}.")
+    if settings.is_billed and not (operator or colleague):
+        is_public = bool(settings.public)
+        click.echo(describe_outsider_spending(settings.pages_per_day, is_public=is_public))
     _print_link(url, INVITATION_TTL)
 
 

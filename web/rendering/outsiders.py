@@ -3,8 +3,7 @@
 `billing.outsiders` explains the limit. An empty result means that there is nothing to say.
 """
 
-from ppcfetch.checks.billing.outsiders import describe_outsiders_limit
-from ppcfetch.formatting import _, plural
+from ppcfetch.checks.billing.outsiders import describe_outsider_spending, describe_outsiders_limit
 from web.http.visitor import current_user, services, site
 
 
@@ -24,14 +23,4 @@ def describe_invitee_spending() -> str:
     """Say in one line what a user outside the team can spend at the provider."""
     if not site().source.is_billed:
         return ""
-    per_day = site().pages_per_day
-    if site().public and per_day:
-        return plural(
-            per_day,
-            "Each user can spend {} search of the plan a day.",
-            "Each user can spend {} searches of the plan a day.",
-        )
-    return _(
-        "Users outside the team can together spend up to a third of the plan on look-ups, and each"
-        " gets a share for watches."
-    )
+    return describe_outsider_spending(site().pages_per_day, is_public=site().public)

@@ -19,7 +19,7 @@ from string.templatelib import Template
 from sqlalchemy import Connection
 
 from ppcfetch.archive.postgres.quota import read_quota
-from ppcfetch.formatting import _
+from ppcfetch.formatting import _, plural
 from ppcfetch.guests import IS_PUBLIC_SQL
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.team import is_in_team
@@ -53,6 +53,20 @@ def describe_outsiders_limit(
         " again {}."
     )
     return template.format(quota.describe_outsiders_renewal())
+
+
+def describe_outsider_spending(per_day: int | None, *, is_public: bool) -> str:
+    """Tell an operator who invites a user what an outsider can spend at the provider."""
+    if is_public and per_day:
+        return plural(
+            per_day,
+            "Each user can spend {} search of the plan a day.",
+            "Each user can spend {} searches of the plan a day.",
+        )
+    return _(
+        "Users outside the team can together spend up to a third of the plan on look-ups, and each"
+        " gets a share for watches."
+    )
 
 
 def _limits_outsiders_sql(per_day: int | None) -> Template:
