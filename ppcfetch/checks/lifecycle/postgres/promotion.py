@@ -2,7 +2,8 @@
 
 Say shop.example is number 9,000 in the queue of an import, and Ada wants to see it now. If she
 presses the button on its page, its check is promoted and runs next. Sometimes merely opening the
-page is enough. She is then only a *visitor*, who never becomes the payer of billed searches.
+page is enough. She is then only a *visitor*, who does not become the payer of billed searches.
+The exception is a colleague who visits a check that the limit in `billing.outsiders` would end.
 
 A promoted check counts towards Ada's concurrent checks, even if another user pays for its searches.
 Without a provider, it also counts towards her daily allowance.
