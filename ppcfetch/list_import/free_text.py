@@ -60,7 +60,8 @@ _LINK_FILLER = r"""
 _LINK_FILLER_PATTERN = re.compile(_LINK_FILLER, re.VERBOSE)
 """A part of a link that would end a word, such as a placeholder that an ad platform fills in."""
 _LINK_END_PATTERN = re.compile(
-    rf"""\.[\w-]{{2,63}} [/?] (?: {_LINK_FILLER} | [^\s,;|<>"()\[\]{{}}] )*+""", re.VERBOSE
+    rf"""\.[\w-]{{2,63}} (?: :\d{{1,5}} )? [/?#] (?: {_LINK_FILLER} | [^\s,;|<>"()\[\]{{}}] )*+""",
+    re.VERBOSE,
 )
 """A link from its top-level domain to its end."""
 _UNSPACED = "\u0e00-\u0e7f\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af"

@@ -97,6 +97,8 @@ def test_the_domains_are_found_and_nothing_else(content):
         "/{{product.id}}/reviews.zip",
         "/?id={ad.id}&from={ifmobile:{device.name}}",
         "/?id=${ad.id}",
+        ":8443/?id={ad.id}",
+        "#id={ad.id}",
         "/?id=[ad.id]&name=<ad.name>&utm_source=(direct)&utm_medium=paid.social",
         "/?filter[product.id]=7",
         "/?utm_campaign=Sale|US|Brand&utm_source=facebook.com",
