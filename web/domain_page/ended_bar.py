@@ -81,8 +81,9 @@ def with_remaining_cost(
     price = remaining_cost.price
     parts = [describe_remaining_price(check, price)]
     if user:
-        parts.append(describe_plan_balance(page.waiting.pace.quota, price.estimate))
-        parts.append(describe_allowance(remaining_cost.allowance, price.estimate))
+        quota, allowance = page.waiting.pace.quota, remaining_cost.allowance
+        parts.append(describe_plan_balance(quota, price.estimate, allowance))
+        parts.append(describe_allowance(allowance, price.estimate))
     return replace(bar.with_details(*parts), max_searches=price.ceiling)
 
 

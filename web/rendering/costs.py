@@ -39,13 +39,18 @@ def count_searches(count: int) -> str:
     return plural(count, "{} search", "{} searches")
 
 
-def describe_plan_balance(quota: Quota | None, needed: int = 0) -> str:
-    """Say how many searches the plan has left, with a warning if more are `needed`."""
+def describe_plan_balance(
+    quota: Quota | None, needed: int = 0, allowance: int | None = None
+) -> str:
+    """Say how many searches the plan has left, with a warning if more are `needed`.
+
+    A user whose `allowance` ends before the plan does gets no such warning.
+    """
     # `ends_at` is None until the provider has reported the plan's balance.
     if quota is None or quota.ends_at is None:
         return ""
     balance = _("The plan has {} left.").format(count_searches(quota.searches_left))
-    if needed <= quota.searches_left:
+    if needed <= quota.searches_left or (allowance is not None and allowance < quota.searches_left):
         return balance
     warning = _(
         "That is not enough: if you go ahead, they will run out, and then every check waits until"
@@ -200,11 +205,12 @@ def estimate_check_cost(
             "A new domain counts as one. It takes one for every 100 ads, and stops at {} to ask."
         )
         parts.append(caveat.format(number(default_ceiling)))
-    parts.append(describe_plan_balance(read(read_quota), cost.searches))
+    allowance = allowance_left(cost.ordinary)
+    parts.append(describe_plan_balance(read(read_quota), cost.searches, allowance))
     urgency = Urgency.FIRST if are_look_ups else Urgency.BACKGROUND
     wait = describe_coming_wait(cost.searches, urgency)
     parts.append(wait)
-    parts.append(describe_allowance(allowance_left(cost.ordinary), cost.searches))
+    parts.append(describe_allowance(allowance, cost.searches))
     sentence = " ".join(filter(None, parts))
     return CostEstimate(
         sentence, cost.ceiling, needs_agreement=cost.searches > default_ceiling, wait=wait

@@ -64,8 +64,8 @@ def describe_outsider_spending(per_day: int | None, *, is_public: bool) -> str:
             "Each user can spend {} searches of the plan a day.",
         )
     return _(
-        "Users outside the team can together spend up to a third of the plan on look-ups, and each"
-        " gets a share for watches."
+        "Users outside the team can together spend up to a third of the plan on look-ups. Their"
+        " watches share four fifths of the plan equally with all other users’ watches."
     )
 
 

@@ -73,6 +73,19 @@ def test_a_guest_s_check_stops_at_the_limit_and_a_colleague_continues_it(site, g
     assert site.states() == {LARGE: "done"}
 
 
+def test_a_guest_is_not_told_that_her_check_would_empty_the_plan(start):
+    site = start("serpapi", {"ask_above_pages": 1}, per_month=12, per_hour=3000, renews_on=RENEWAL)
+    guest = Person(site.site, "guest", operator=False)
+    look_up(site, guest, "ads-4500.example")
+
+    page = text_of(guest.get("/domains/ads-4500.example"))
+
+    assert "Your allowance has" in page
+    assert "they will run out" not in page
+    operator = Person(site.site, "operator", operator=True)
+    assert "they will run out" in text_of(operator.get("/domains/ads-4500.example"))
+
+
 def test_every_way_to_a_look_up_is_refused_with_the_reason_until_the_plan_renews(site, guest):
     look_up(site, guest, LARGE)
     delete(site, guest)
