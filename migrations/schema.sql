@@ -2187,7 +2187,7 @@ COMMENT ON COLUMN offer_ads.longest_pause IS 'The most days in a row, between fi
 CREATE TABLE offer_links (
     list_id bigint NOT NULL,
     user_id bigint NOT NULL,
-    secret text DEFAULT replace((gen_random_uuid())::text, '-'::text, ''::text) NOT NULL,
+    secret text DEFAULT replace((gen_random_uuid())::text, '-'::text, ''::text),
     created_at timestamp with time zone DEFAULT clock_timestamp(),
     domains_secret text,
     client_secrets jsonb DEFAULT '{}'::jsonb NOT NULL
@@ -2195,11 +2195,11 @@ CREATE TABLE offer_links (
 
 COMMENT ON TABLE offer_links IS 'One row is a user''s secret links from which a list''s offers, its table of domains and the tables for its clients can be downloaded as CSV, without signing in.';
 
-COMMENT ON COLUMN offer_links.secret IS 'The secret token in the URL of the offers.';
+COMMENT ON COLUMN offer_links.secret IS 'The secret token in the URL of the offers. Null if the user has only links for clients.';
 
 COMMENT ON COLUMN offer_links.created_at IS 'When the link was created. Null for links from release 0.5.0, which did not record the time.';
 
-COMMENT ON COLUMN offer_links.domains_secret IS 'The secret token in the URL of the table of domains. Null if the user has only a link to the offers.';
+COMMENT ON COLUMN offer_links.domains_secret IS 'The secret token in the URL of the table of domains. Null if the user has no such link.';
 
 COMMENT ON COLUMN offer_links.client_secrets IS 'The secret tokens in the URLs of the clients'' tables, as a JSON object whose keys are the clients'' domains. A client that has no key has no such URL.';
 

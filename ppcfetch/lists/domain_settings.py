@@ -32,7 +32,17 @@ def revoke_client_tables(connection: Connection, list_id: int, domains: Sequence
         UPDATE offer_links SET client_secrets = client_secrets - CAST({domains} AS text[])
         WHERE list_id = {list_id} AND client_secrets ?| CAST({domains} AS text[])
     """
-    run_sql(connection, revoke)
+    if run_sql(connection, revoke).rowcount:
+        delete_empty_links(connection, list_id)
+
+
+def delete_empty_links(connection: Connection, list_id: int) -> None:
+    """Delete a list's rows of `offer_links` whose last secret has been revoked."""
+    delete = t"""
+        DELETE FROM offer_links
+        WHERE list_id = {list_id} AND secret IS NULL AND client_secrets = '{{}}'
+    """
+    run_sql(connection, delete)
 
 
 def attach_alerts(connection: Connection, list_id: int, user_id: int, domains: list[str]) -> int:

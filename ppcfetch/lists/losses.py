@@ -165,7 +165,7 @@ def _read_dependents(connection: Connection, list_id: int, user_id: int) -> set[
             FROM saved_ads WHERE list_id = {list_id}
             UNION ALL
             SELECT {_Kind.SPREADSHEET}, CAST(user_id AS text), user_id
-            FROM offer_links WHERE list_id = {list_id}
+            FROM offer_links WHERE list_id = {list_id} AND secret IS NOT NULL
             UNION ALL
             SELECT {_Kind.CLIENT_TABLE}, concat(user_id, ':', client), user_id
             FROM offer_links CROSS JOIN jsonb_object_keys(client_secrets) AS client
@@ -255,7 +255,7 @@ def _read_account_dependents(
             FROM report_choices
             UNION ALL
             SELECT {_Kind.SPREADSHEET}, concat(user_id, ':', list_id), user_id, list_id
-            FROM offer_links
+            FROM offer_links WHERE secret IS NOT NULL
             UNION ALL
             SELECT {_Kind.CLIENT_TABLE}, concat_ws(':', user_id, list_id, client), user_id, list_id
             FROM offer_links CROSS JOIN jsonb_object_keys(client_secrets) AS client

@@ -5,7 +5,7 @@ So it names only the rivals that reports to Oak name, and hides what they hide; 
 `hidden_domains`. Each cell says in plain words what is a minimum, or unknown.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 
@@ -14,8 +14,11 @@ from sqlalchemy import Connection
 from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.words import count_ads
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, day_in_words, number
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import Role, Roles, read_roles
+from ppcfetch.reports.edits import without_hidden_names
 from ppcfetch.reports.hidden_domains import HiddenDomains
 from ppcfetch.reports.named_rivals import read_named_rivals
 from ppcfetch.reports.offer_coverage import OfferCoverage, read_offer_coverage
@@ -26,6 +29,7 @@ from ppcfetch.reports.period_counts import PeriodCounts, read_period_counts
 from ppcfetch.reports.period_texts import read_main_offer_texts
 from ppcfetch.reports.redaction import redact_stored_page
 from ppcfetch.reports.report import MAX_COMPARED, ReportOptions
+from ppcfetch.reports.saved_form import read_presets
 from ppcfetch.watches.known_days import read_known_days
 
 HEADINGS = (
@@ -56,10 +60,10 @@ def read_client_table(
     roles, domains = Roles([client], rivals), [client, *rivals]
     hidden = HiddenDomains(connection, replace(options, rivals=rivals))
 
-    names = read_brand_names(connection, domains)
+    names = _read_names(connection, options, domains)
     counts = read_period_counts(connection, domains, period, is_over=is_over)
     offers = read_main_offer_texts(connection, roles, period, author)
-    changes = read_changes_for_client(connection, roles, hidden, is_over=is_over)
+    changes = read_changes_for_client(connection, roles, hidden, names, is_over=is_over)
     coverages = read_offer_coverage(connection, compared_domains(roles), period)
     warnings = {}
     for warning in read_known_days(connection, names, period.first, period.last).warnings:
@@ -88,6 +92,21 @@ def read_client_table(
             )
         )
     return rows
+
+
+def _read_names(
+    connection: Connection, options: ReportOptions, domains: Sequence[DomainName]
+) -> Mapping[str, str]:
+    """Return what the author's reports to the client call each of the domains."""
+    list_id, author, client = options.list_id, options.user_id, options.client.name
+    select_client_name = t"""
+        SELECT client_name FROM report_choices
+        WHERE user_id = {author} AND list_id = {list_id} AND client = {client}
+    """
+    presets = without_hidden_names(connection, list_id, read_presets(connection, list_id, author))
+    chosen = {**presets.names, client: run_sql(connection, select_client_name).scalar()}
+    brand_names = read_brand_names(connection, domains)
+    return {domain: chosen.get(domain) or name for domain, name in brand_names.items()}
 
 
 def _describe_counts(counts: PeriodCounts, last: date) -> tuple[int | str, int | str]:

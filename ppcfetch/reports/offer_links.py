@@ -18,6 +18,7 @@ from ppcfetch.followed import editable_lists_sql, is_list_client_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.lists.domain_settings import delete_empty_links
 from ppcfetch.lists.editing import log_edit, require_editor
 
 _NEW_SECRET_SQL = t"replace(CAST(gen_random_uuid() AS text), '-', '')"
@@ -55,33 +56,36 @@ class OfferLinks:
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
-    def replace(self, list_id: int, user_id: int, *, is_wanted: bool) -> None:
-        """Replace a user's URLs of the two files, or revoke all her URLs if not `is_wanted`.
-
-        Raises: NotFound, NotAllowedNow.
+    def replace(self, list_id: int, user_id: int) -> None:
+        """Give a user new URLs for the two files. Raises: NotFound, NotAllowedNow."""
+        upsert = t"""
+            INSERT INTO offer_links (list_id, user_id, domains_secret)
+            VALUES ({list_id}, {user_id}, {_NEW_SECRET_SQL})
+            ON CONFLICT (list_id, user_id) DO UPDATE
+            SET secret = DEFAULT, domains_secret = excluded.domains_secret, created_at = DEFAULT
         """
         with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
-            query = t"""
-                DELETE FROM offer_links WHERE list_id = {list_id} AND user_id = {user_id}
-                RETURNING CAST(client_secrets AS text)
-            """
-            client_secrets = run_sql(connection, query).scalar() or "{}"
-            if is_wanted:
-                query = t"""
-                    INSERT INTO offer_links (list_id, user_id, domains_secret, client_secrets)
-                    VALUES (
-                        {list_id}, {user_id}, {_NEW_SECRET_SQL}, CAST({client_secrets} AS jsonb)
-                    )
-                """
-                run_sql(connection, query)
-                log_edit(connection, list_id, user_id, "made a CSV address")
+            run_sql(connection, upsert)
+            log_edit(connection, list_id, user_id, "made a CSV address")
+
+    def revoke(self, list_id: int, user_id: int) -> None:
+        """Delete a user's URLs of the two files. Raises: NotFound, NotAllowedNow."""
+        query = t"""
+            UPDATE offer_links SET secret = NULL, domains_secret = NULL
+            WHERE list_id = {list_id} AND user_id = {user_id}
+        """
+        with translate_db_errors(), self._engine.begin() as connection:
+            require_editor(connection, list_id, user_id)
+            run_sql(connection, query)
+            delete_empty_links(connection, list_id)
 
     def add_domains_url(self, list_id: int, user_id: int) -> None:
         """Add the URL that a user's older URL for offers lacks. Raises: NotFound, NotAllowedNow."""
         query = t"""
             UPDATE offer_links SET domains_secret = {_NEW_SECRET_SQL}
-            WHERE list_id = {list_id} AND user_id = {user_id} AND domains_secret IS NULL
+            WHERE list_id = {list_id} AND user_id = {user_id}
+                AND secret IS NOT NULL AND domains_secret IS NULL
         """
         with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
@@ -92,9 +96,9 @@ class OfferLinks:
         """Create the URL of a client's table, unless it exists. Raises: NotFound, NotAllowedNow."""
         select_is_client = t"SELECT {is_list_client_sql(list_id, t'{client.name}')}"
         upsert = t"""
-            INSERT INTO offer_links (list_id, user_id, domains_secret, client_secrets)
+            INSERT INTO offer_links (list_id, user_id, secret, client_secrets)
             VALUES (
-                {list_id}, {user_id}, {_NEW_SECRET_SQL},
+                {list_id}, {user_id}, NULL,
                 jsonb_build_object(CAST({client.name} AS text), {_NEW_SECRET_SQL})
             )
             ON CONFLICT (list_id, user_id)
@@ -117,9 +121,10 @@ class OfferLinks:
         with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
             run_sql(connection, query)
+            delete_empty_links(connection, list_id)
 
-    def secrets_of(self, list_id: int, user_id: int) -> ListSecrets | None:
-        """Return the secrets of a user's URLs for a list; None if there are none."""
+    def secrets_of(self, list_id: int, user_id: int) -> ListSecrets:
+        """Return the secrets of a user's URLs for a list."""
         query = t"""
             SELECT secret, domains_secret, client_secrets FROM offer_links
             WHERE list_id = {list_id} AND user_id = {user_id}
@@ -127,8 +132,10 @@ class OfferLinks:
         with translate_db_errors(), self._engine.connect() as connection:
             row = run_sql(connection, query).one_or_none()
         if row is None:
-            return None
-        secrets = {ListFile.OFFERS: row.secret}
+            return ListSecrets({}, {})
+        secrets = {}
+        if row.secret:
+            secrets[ListFile.OFFERS] = row.secret
         if row.domains_secret:
             secrets[ListFile.DOMAINS] = row.domains_secret
         return ListSecrets(secrets, row.client_secrets)

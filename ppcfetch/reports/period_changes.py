@@ -87,7 +87,12 @@ def read_period_changes(
 
 
 def read_changes_for_client(
-    connection: Connection, roles: Roles, hidden: HiddenDomains, *, is_over: bool
+    connection: Connection,
+    roles: Roles,
+    hidden: HiddenDomains,
+    names: Mapping[str, str],
+    *,
+    is_over: bool,
 ) -> Mapping[str, PeriodChanges]:
     """Return `read_period_changes` with only what a report may tell its client."""
     domains, period = compared_domains(roles), hidden.options.period
@@ -100,10 +105,9 @@ def read_changes_for_client(
     )
     sentences: dict[str, list[str]] = {domain.name: [] for domain in domains}
     for row in rows:
-        without_verdict = replace(row, verdict=None)
-        sentences[row.domain.name].append(
-            _describe_change(without_verdict, period, is_over=is_over)
-        )
+        name = names[row.domain.name]
+        for_client = replace(row, verdict=None, brand=name, title=name)
+        sentences[row.domain.name].append(_describe_change(for_client, period, is_over=is_over))
     for name, count in omitted_counts.items():
         sentences[name].append(
             plural(count, "{} smaller change is left out.", "{} smaller changes are left out.")

@@ -5,7 +5,7 @@ would download, except for the rivals that name a client. A client's URL shows t
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from flask import Response, request, url_for
 from werkzeug.wrappers import Response as BaseResponse
@@ -38,9 +38,9 @@ class SpreadsheetSection:
     has_more_clients: bool
     time_zone: str
     """The user's, which decides when last week turns for whoever opens her URLs."""
-    client_urls: Mapping[DomainName, str] = field(default_factory=dict)
-    offers_url: str | None = None
-    domains_url: str | None = None
+    client_urls: Mapping[DomainName, str]
+    offers_url: str | None
+    domains_url: str | None
     """None also if the user has only a URL from a release that had none for this file."""
 
 
@@ -80,12 +80,12 @@ def replace_address(list_id: int) -> BaseResponse:
     if "add" in request.form:
         links.add_domains_url(list_id, user_id)
     elif "revoke" in request.form:
-        links.replace(list_id, user_id, is_wanted=False)
+        links.revoke(list_id, user_id)
         message = _("The addresses are revoked. They no longer work.")
     else:
-        if links.secrets_of(list_id, user_id) is not None:
+        if links.secrets_of(list_id, user_id).of_files:
             message = _("The addresses are replaced. Earlier ones no longer work.")
-        links.replace(list_id, user_id, is_wanted=True)
+        links.replace(list_id, user_id)
     return _back_to_addresses(list_id, message)
 
 
@@ -117,8 +117,6 @@ def read_spreadsheet_section(domain_list: UserDomainList) -> SpreadsheetSection 
     user = require_user()
     time_zone = zone_named(user.time_zone).key
     secrets = services().offer_links.secrets_of(domain_list.id, user.id)
-    if secrets is None:
-        return SpreadsheetSection(list(map(DomainName, clients)), has_more_clients, time_zone)
 
     address = f"{site().address}/reports"
     file_urls = {file: f"{address}/{key}/{file}.csv" for file, key in secrets.of_files.items()}
@@ -130,6 +128,6 @@ def read_spreadsheet_section(domain_list: UserDomainList) -> SpreadsheetSection 
         has_more_clients,
         time_zone,
         client_urls,
-        offers_url=file_urls[ListFile.OFFERS],
+        offers_url=file_urls.get(ListFile.OFFERS),
         domains_url=file_urls.get(ListFile.DOMAINS),
     )

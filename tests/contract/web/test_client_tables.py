@@ -6,6 +6,7 @@ import pytest
 
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web import test_hidden_rivals
+from tests.contract.web.test_competitor_report import press
 from tests.contract.web.test_hidden_rivals import hide
 from tests.contract.web.test_offers import CLIENT, GONE, RIVAL, rows_in
 from tests.contract.web.test_report_edits import select
@@ -53,7 +54,11 @@ def test_the_formula_loads_last_weeks_table_and_nothing_else(site, team):
     assert load(path).headers["Content-Disposition"].endswith("=table.csv")
     for other in ("/domains.csv", "/offers.csv", ""):
         assert load(path.replace("/table.csv", other)).status_code == 404
-    for field in select(ada.get(LIST), "#address [readonly]")[1:]:
+    assert site.run("SELECT secret, domains_secret FROM offer_links") == [(None, None)]
+    send(ada, "/lists/5/offers/address", LIST)
+    _formula, *own_addresses = select(ada.get(LIST), "#address [readonly]")
+    assert len(own_addresses) == 2
+    for field in own_addresses:
         assert load(f"/reports/{field['value'].split('/')[-2]}/table.csv").status_code == 404
     assert path.split("/")[2] not in ada.get("/account/data.json").text
 
@@ -83,12 +88,20 @@ def test_the_table_names_no_hidden_rival_no_other_client_and_not_the_list(site, 
     "end_access",
     [
         lambda _site, bob: send(bob, FORM, LIST, client=CLIENT, revoke=""),
-        lambda _site, bob: send(bob, "/lists/5/offers/address", LIST, revoke=""),
+        lambda site, _bob: send(
+            site.signed_in(ADA), "/lists/5/addresses/revoke", "/account", kind="csv", key=BOB.id
+        ),
         lambda site, _bob: site.run("UPDATE lists SET for_team = false"),
         lambda site, _bob: site.run("UPDATE users SET disabled_at = now() WHERE id = :b", b=BOB.id),
         lambda site, _bob: site.run("DELETE FROM list_domains WHERE NOT is_rival"),
     ],
-    ids=["revoked", "all revoked", "no editor", "disabled", "removed by the previous release"],
+    ids=[
+        "revoked",
+        "revoked by the owner",
+        "no editor",
+        "disabled",
+        "removed by 0.19.0",
+    ],
 )
 def test_an_address_ends_with_its_creators_access(site, team, end_access):
     _ada, bob = team
@@ -110,7 +123,7 @@ def test_an_address_ends_for_good_when_its_client_is_no_longer_one(site, team):
 
     create(bob)
     send(ada, "/lists/5/remove", "/account", domains=CLIENT, accept_losses="yes")
-    assert site.run("SELECT client_secrets FROM offer_links") == [({},)]
+    assert site.run("SELECT FROM offer_links") == []
 
 
 def test_a_formula_outlasts_a_second_click_and_new_addresses_for_the_editors_own_use(site, team):
@@ -119,9 +132,21 @@ def test_a_formula_outlasts_a_second_click_and_new_addresses_for_the_editors_own
 
     send(ada, FORM, LIST, client=CLIENT)
     send(ada, "/lists/5/offers/address", LIST)
+    send(ada, "/lists/5/offers/address", LIST, revoke="")
 
     assert len(formulas(ada)) == 1
     assert site.visitor().get(path).status_code == 200
+
+
+def test_the_table_uses_the_names_of_the_report(site, team):
+    ada, _bob = team
+    names = {"client_name": "Fir & Sons", f"name:{RIVAL}": "The Oak"}
+    press(ada, ada.get("/lists/5/report"), "Show report", **names)
+
+    client, _gone, rival = rows_in(site.visitor().get(create(ada) + RECENT))
+
+    assert (client["Company"], rival["Company"]) == ("Fir & Sons", "The Oak")
+    assert "The Oak cut a price" in rival["Changes"]
 
 
 def test_only_an_editor_creates_an_address_and_only_for_a_client(site, team):
