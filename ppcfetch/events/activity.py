@@ -33,7 +33,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import Kind
 
-COUNTING_RULES = 2
+COUNTING_RULES = 3
 """The version of the rules. Increment it to have stored counts and volume changes recomputed."""
 
 _TASK = "activity"
