@@ -48,7 +48,7 @@ def earliest_covering_day(first_day: date, last_day: date) -> date:
 
     That is the first of the period's last four days, which ads' dates cannot tell apart either.
     """
-    return max(first_day, last_day - ARCHIVE_LAG)
+    return last_day - min(last_day - first_day, ARCHIVE_LAG)
 
 
 def predates_archive_sql(last_day: date) -> Template:

@@ -16,7 +16,7 @@ from itertools import chain, islice
 
 from sqlalchemy import Connection
 
-from ppcfetch.ad_volume.volume_changes import effective_date
+from ppcfetch.ad_volume.volume_changes import effective_date, established_on
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
@@ -219,14 +219,17 @@ def _read_all_but_copy_changes(
             volume_changes = without_third_parties(volume_changes)
         events += volume_changes
     if request.rule is PeriodRule.HAPPENED_OR_FOUND:
-        # Add the volume changes too: one that was confirmed on the Pacific day before the period
-        # may have been found on the reader's first day.
-        found_late = replace(found_in_period, last_day=first - timedelta(days=1))
+        day_before = first - timedelta(days=1)
+        found_late = replace(found_in_period, last_day=day_before)
         known_ids = {event.id for event in events if event.volume_change}
         for event in read(found_late, other_kinds | VOLUME_CHANGE_KINDS):
-            if event.volume_change is None:
+            change = event.volume_change
+            if change is None:
                 events.append(event)
-            elif event.id not in known_ids:
+            elif event.id in known_ids:
+                continue
+            elif established_on(event.kind, event.day, change) >= day_before:
+                # It was confirmed on a Pacific day beside the period, but within the reader's days.
                 events.append(replace(event, cannot_lead=True))
     return events
 
