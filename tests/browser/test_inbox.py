@@ -66,7 +66,8 @@ def ada(window, site, address):
     def signed_in(width=1280, **options):
         page = window(width, base_url=address, **options)
         token = site.signed_in().get_cookie("session").value
-        page.context.add_cookies([{"name": "session", "value": token, "url": address}])
+        name = f"session-{address.rpartition(':')[2]}"
+        page.context.add_cookies([{"name": name, "value": token, "url": address}])
         return page
 
     store_suspects(site)

@@ -45,7 +45,8 @@ def test_a_cookie_does_not_open_the_mcp_server_to_another_site(window, site, add
     page = window(ignore_https_errors=True)
     token = site.signed_in().get_cookie("session").value
     # The site's own cookie has SameSite=Lax. It would not be sent, and the test would prove less.
-    cookie = {"name": "session", "value": token, "domain": "localhost", "path": "/"}
+    name = f"session-{address.rpartition(':')[2]}"
+    cookie = {"name": name, "value": token, "domain": "localhost", "path": "/"}
     page.context.add_cookies([cookie | {"sameSite": "None", "secure": True}])
     assert page.goto(f"{address}/account").url == f"{address}/account"
     page.goto(other_site)
@@ -53,7 +54,7 @@ def test_a_cookie_does_not_open_the_mcp_server_to_another_site(window, site, add
 
     def record_post(_app, response):
         if request.method == "POST":
-            posts.append((request.origin, request.cookies.get("session"), response.status_code))
+            posts.append((request.origin, request.cookies.get(name), response.status_code))
 
     headers, call = ACCEPT | {"Content-Type": "application/json"}, tool_call("list_lists")
     with request_finished.connected_to(record_post, site.app):

@@ -124,7 +124,10 @@ def statuses_of_secrets(site):
 
 @pytest.mark.parametrize(
     ("option", "statuses", "running_channels"),
-    [("--revoke", [401, 404, 404, 404, 200], ["mail"]), ("--keep", [200] * 5, ["mail", "webhook"])],
+    [
+        ("--revoke", [401, 404, 404, 404, 404, 200], ["mail"]),
+        ("--keep", [200] * 6, ["mail", "webhook"]),
+    ],
 )
 def test_a_site_with_secrets_opens_only_with_a_choice(
     site, commands, *, option, statuses, running_channels
@@ -140,7 +143,7 @@ def test_a_site_with_secrets_opens_only_with_a_choice(
     refusal = str(commands.run("db", "dismiss-restore").exception)
     assert "1 API key, 1 feed URL, 1 CSV link" in refusal
     assert commands.run("db", "dismiss-restore", "--revoke", "--keep").exit_code == 2
-    assert statuses_of_secrets(site) == [503] * 5
+    assert statuses_of_secrets(site) == [503] * 6
 
     commands.run("db", "dismiss-restore", option)
     assert "nothing was changed" in commands.run("db", "dismiss-restore", "--revoke").stdout
@@ -179,9 +182,9 @@ def test_a_site_that_the_previous_release_has_closed_stays_closed_and_opens(site
     notice = json.dumps(times | {"closes_site": True})
     site.run("INSERT INTO facts VALUES ('restore notice', :notice)", notice=notice)
 
-    assert statuses_of_secrets(site) == [503] * 5
+    assert statuses_of_secrets(site) == [503] * 6
     commands.run("db", "dismiss-restore", "--keep")
-    assert statuses_of_secrets(site) == [200] * 5
+    assert statuses_of_secrets(site) == [200] * 6
 
 
 def test_going_live_closes_the_site_only_after_a_return_to_older_data(site, commands):
@@ -189,12 +192,12 @@ def test_going_live_closes_the_site_only_after_a_return_to_older_data(site, comm
     sessions = site.run("SELECT token_hash FROM sessions")
 
     assert commands.json("db", "go-live") == {"was_drill": False}
-    assert statuses_of_secrets(site) == [200] * 5
+    assert statuses_of_secrets(site) == [200] * 6
     assert site.run("SELECT token_hash FROM sessions") == sessions != []
 
     said = commands.json("db", "go-live", "--restored")
     assert (said["was_drill"], said["age_seconds"]) == (False, None)
-    assert statuses_of_secrets(site) == [503] * 5
+    assert statuses_of_secrets(site) == [503] * 6
     assert site.run("SELECT token_hash FROM sessions") == []
     assert "returned to older data on" in commands.findings()["restore"]["found"]
 

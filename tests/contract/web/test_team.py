@@ -335,7 +335,7 @@ def test_the_label_of_a_csv_address_says_that_it_serves_any_period(team):
 
     page = BeautifulSoup(team.signed_in(ADA).get("/lists/5").text, "lxml")
 
-    assert "of any period" in page.select_one("#address label").text
+    assert "of any period" in page.select_one("#address label:has([readonly])").text
 
 
 def test_a_colleague_learns_nothing_of_the_owners_private_lists_by_renaming(team):
