@@ -137,7 +137,7 @@ def test_the_days_before_a_first_check_are_not_called_quiet(start):
 
 
 @pytest.mark.soak
-def test_a_new_list_points_to_earlier_news_and_merged_new_ads_name_all_their_days(start):
+def test_a_new_list_names_its_first_check_and_merged_new_ads_name_all_their_days(start):
     readers = Readers(start, lambda checker: checker.check(), SteadyShop(5, 1))
     assistant, today = assistant_of(readers.site), archive_day(readers.site.now)
     period = {"from": str(today - 14 * DAY), "to": str(today - 7 * DAY)}
@@ -145,7 +145,7 @@ def test_a_new_list_points_to_earlier_news_and_merged_new_ads_name_all_their_day
     table = assistant.ask("get_list", list_id=int(readers.list.rpartition("/")[2]), **period)
     news = assistant.ask("get_news", since=period["from"], domain=SHOP)
 
-    assert f"call get_news with this list_id and since={period['from']}" in about_shop(table)
+    assert f"first complete check was on {written(today)}. Earlier news may be" in about_shop(table)
     assert re.search(rf"- {written(period['from'])} to .*: «\d+ new ads", news)
 
 

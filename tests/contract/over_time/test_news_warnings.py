@@ -117,7 +117,7 @@ def test_nothing_promises_a_comparison_that_cannot_come(start):
     readers.site.start(previews=2000, ask_above_pages=1000)
     checker = readers.checker
     broke_off_twice(checker)
-    checker.shop = SteadyShop(450, 1, (replace_ad(ad, headline="Tents From £149"),))
+    checker.shop = SteadyShop(450, 1, (replace_ad(ad, headline="Tents From £249, Pegs Free"),))
     checker.passes(DAY)
     checker.check(**NO_CURSOR)
     assert readers.site.postgres.run("SELECT FROM ad_versions WHERE pending IS NOT NULL")

@@ -16,15 +16,8 @@ from tests.support.stored_events import store_event
 
 pytestmark = pytest.mark.proof
 
-any_ada, rival = test_volume_changes.ada, test_volume_changes.rival
+ada, rival = test_volume_changes.ada, test_volume_changes.rival
 LATE = "This happened before the period, but was found only on"
-
-
-@pytest.fixture
-def ada(site, any_ada):
-    """Return Ada's browser. Her days are the archive's, like those of `rival`."""
-    site.run("UPDATE users SET time_zone = 'America/Los_Angeles'")
-    return any_ada
 
 
 def row_of(site, rival, first, last):
@@ -59,7 +52,7 @@ def test_the_words_of_a_period_before_the_first_check_are_unknown(site, rival):
 
     [sentence] = row_of(site, rival, -14, -8)["changes"]
 
-    assert "Their words before our first check" in sentence
+    assert "words before that check are unknown" in sentence
 
 
 @pytest.mark.soak

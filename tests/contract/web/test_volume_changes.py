@@ -36,6 +36,8 @@ def rival(site):
 
 @pytest.fixture
 def ada(site):
+    # Her days are then the archive's at any hour, like those of `rival`.
+    site.run("UPDATE users SET time_zone = 'America/Los_Angeles'")
     fetched(site.engine, domain=CLIENT)
     store_list(site, CLIENT, SHOES)
     site.run("UPDATE list_domains SET is_rival = domain = :rival", rival=SHOES)
