@@ -15,6 +15,7 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, JOIN_COUNT_SQL, extent_of
+from ppcfetch.catalogue.failing import IS_FAILING_SQL
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.revisions import REVISION_SQL
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, WaitStatus
@@ -65,6 +66,7 @@ def read_progress(connection: Connection, domain: DomainName, lease: timedelta) 
     return DomainPage(
         domain=domain,
         now=row.now,
+        is_failing=row.is_failing,
         freshness=Freshness(row.checked_at, row.attempted_at),
         total=total_of(row),
         extent=extent_of(row),
@@ -113,6 +115,7 @@ def _read_domain_row(connection: Connection, domain: DomainName) -> Row[Any]:
                 AS revision,
             EXISTS (SELECT FROM unlisted_domains WHERE domain = {domain.name}) AS is_unlisted,
             {is_forgotten_sql(t"{domain.name}")} AS is_forgotten,
+            {IS_FAILING_SQL} AS is_failing,
             -- The pool of workers that downloads the previews (ads' texts and pictures), if any.
             (SELECT pool FROM pending_jobs WHERE kind = 'previews' LIMIT 1) AS previews_pool,
             -- Whether a user waits for a job that looks up where the ads ran.

@@ -117,10 +117,15 @@ def ended_bar(
     if latest is None:
         return FreshnessBar(BarState.UNKNOWN, _("Not checked yet."))
     if page.last_complete is None:
-        return _incomplete_bar(page, latest)
-    if latest.state is CheckState.DONE:
+        bar = _incomplete_bar(page, latest)
+    elif latest.state is CheckState.DONE:
         return _checked_bar(page, page.last_complete, max_age, outcome)
-    return _with_interruption(_checked_bar(page, page.last_complete, max_age), latest, outcome)
+    else:
+        bar = _with_interruption(_checked_bar(page, page.last_complete, max_age), latest, outcome)
+    if page.is_failing and latest.state is CheckState.CANCELLED:
+        warning = _("Before that, the domain could not be checked completely.")
+        return replace(bar.with_details(warning), is_warning=True)
+    return bar
 
 
 def _with_interruption(bar: FreshnessBar, latest: Check, outcome: Markup) -> FreshnessBar:

@@ -89,6 +89,7 @@ HISTORIES = [
     History((completes, finds_one_ad), is_failing=True),
     History((completes, finds_no_ad), is_failing=True, ads=5),
     History((completes, fails, is_cancelled), is_failing=True),
+    History((fails, is_cancelled), is_failing=True),
     History((completes, fails, is_requested), is_failing=True),
     History((completes, is_cancelled), is_failing=False),
     History((completes, fails, completes), is_failing=False),
@@ -170,7 +171,7 @@ def test_all_readers_agree_on_whether_a_domain_is_failing(start, history):
     answers = ask_about_state(readers)
     if completes in history.checks:  # Otherwise the cause is that no check is complete yet.
         answers |= ask_about_news(readers)
-    if history.is_failing and last_check not in {is_requested, is_cancelled}:
+    if history.is_failing and last_check is not is_requested:
         # The domain's page says how the last check has ended.
         answers["domain's page"] = bool(readers.text(PAGE, "//*[contains(@class, 'fresh care')]"))
     if last_check is is_requested:
