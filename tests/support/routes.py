@@ -271,7 +271,13 @@ ROUTES: Mapping[str, Route] = {
     "lists.save_ad": private(f"{AD}/save", "saved_ads", list="5", note="Bold"),
     "lists.edit": Route("/lists/5/edit", is_private=True),
     "lists.set_role": private(
-        "/lists/5/roles", "list_domains", "mention_queue", "offer_links", domains=BUSY, role="rival"
+        "/lists/5/roles",
+        "list_domains",
+        "mention_queue",
+        "offer_links",
+        domains=BUSY,
+        role="rival",
+        accept_losses="yes",
     ),
     "lists.set_role_everywhere": private("/roles", "watches", domain=str(DOMAIN), role="rival"),
     "lists.set_for_team": private("/lists/5/team", team="no"),

@@ -229,6 +229,7 @@ def test_a_row_tells_a_provisional_stop_and_once_a_rival_that_names_the_client(p
     assert "Cheaper Than Fernhill" in weeks[1].get("/report").text
 
     table_address = create_client_address(player, client.domain)
+    player.person.post(f"{player.list_path}/offers/address")
     page = player.person.get(player.list_path).text
     for address in (table_address, re.search(r"/reports/\w+/domains\.csv", page)[0]):
         assert "uses “Fernhill”" not in str(weeks[0].load(address))
