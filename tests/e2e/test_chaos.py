@@ -53,7 +53,8 @@ def test_random_faults_on_real_servers_lose_and_double_nothing(faults: frozenset
     """Some workers must also have tried to write too late, or the run would prove nothing."""
     require("a C compiler for Linux", found=COMPILER)
     seeds = covering_seeds(faults)
-    lanes = at_once(timed=False)
+    # Other tests run meanwhile. With a lane for every core, the short leases can starve for good.
+    lanes = at_once(timed=True)
 
     outcome = play_many(seeds, at_once=lanes, print_line=lambda _line: None, timed=False)
     # On a busy machine no write may have come too late. Further schedules add to the same books.
