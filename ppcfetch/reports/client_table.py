@@ -113,7 +113,7 @@ def _describe_counts(counts: PeriodCounts, last: date) -> tuple[int | str, int |
     """Return the running ads before and after: a plain number where that says it all."""
     before = _describe_count(counts.running_ads_at_start, is_minimum=counts.is_start_minimum)
     after = _describe_count(counts.running_ads_at_end, is_minimum=counts.is_end_minimum)
-    if counts.counted_on and counts.counted_on < last - DAY:
+    if after != _UNKNOWN and counts.counted_on and counts.counted_on < last - DAY:
         after = _("{} (on {})").format(after, day_in_words(counts.counted_on, last))
     return before, after
 

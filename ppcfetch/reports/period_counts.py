@@ -72,7 +72,7 @@ def read_period_counts(
 
 
 def _may_have_fallen(activity: Activity, at_start: int | None, end: date) -> bool:
-    """Return whether the page may remark on a fall. Asking it about every domain would be slow."""
+    """Return whether a count may have fallen. This spares most domains the slower `remark_on`."""
     at_end = activity.running_on(end) or 0
     # Ads that have just stopped still count for three days.
     return at_end < (at_start or 0) or not at_end or not activity.running_on(end + ARCHIVE_LAG)
