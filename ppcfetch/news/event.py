@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, fields
 from datetime import date, datetime, timedelta
 from operator import attrgetter
-from typing import Protocol, Self, override
+from typing import Any, Protocol, Self, override
 
 from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
@@ -312,11 +312,11 @@ class DetailedRow(NewsRow):
     """Whether the row is shown for a period that has ended, so that no sentence may say "now"."""
 
     @classmethod
-    def blank(cls, row: NewsRow) -> Self:
-        """Return a row with empty details, for `details.with_details` to fill in."""
-        values = {field.name: getattr(row, field.name) for field in fields(NewsRow)}
-        values["steps"] = tuple(cls.blank(step) for step in row.steps)
-        return cls(**values)
+    def of(cls, row: NewsRow, **details: Any) -> Self:
+        """Return a row with the given details, for `details.with_details`. The others are empty."""
+        values = dict(zip(_ROW_FIELDS, _row_values(row), strict=True))
+        values["steps"] = tuple(cls.of(step) for step in row.steps)
+        return cls(**values | details)
 
     @property
     @override
@@ -326,6 +326,8 @@ class DetailedRow(NewsRow):
 
 
 _event_values = attrgetter(*(field.name for field in fields(Event)))
+_ROW_FIELDS = [field.name for field in fields(NewsRow)]
+_row_values = attrgetter(*_ROW_FIELDS)
 
 
 def as_row(event: Event) -> NewsRow:

@@ -6,7 +6,6 @@ through `with_details`, which learns that the advertiser AR123 is "Summit", and 
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
 from itertools import islice
 
 from sqlalchemy import Connection
@@ -19,9 +18,9 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.events.kinds import MAX_AD_IDS, MAX_EXPANDED
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import DetailedRow, Event, NewsRow, as_row
-from ppcfetch.news.queries.message_quotes import read_message_quotes
+from ppcfetch.news.queries.message_quotes import read_messages
 from ppcfetch.news.queries.rough_days import AdKey
-from ppcfetch.news.queries.volume_details import with_volume_change_details
+from ppcfetch.news.queries.volume_details import read_statuses, with_volume_change_details
 
 _MAX_VARIANTS = 5
 
@@ -33,56 +32,55 @@ def with_details(
 
     Unless `ads` is 0, a volume change gets up to three distinct examples.
     """
+    rows = [as_row(event) for event in events]
     # A row's steps (an offer's successive changes) need details too, so load all in one batch.
-    blank_rows = [DetailedRow.blank(as_row(event)) for event in events]
-    blank_steps = [step for row in blank_rows for step in row.steps]
-    batch = _with_names_and_ads(connection, blank_rows + blank_steps, max_ads=ads)
-    batch = with_volume_change_details(connection, batch)
+    batch = rows + [step for row in rows for step in row.steps]
+    listed_rows = [listed for row in rows for listed in _listed_rows(row)]
 
-    # The batch has the rows first, and then each row's steps in turn.
-    rows = []
-    steps_start = len(blank_rows)
-    for row in batch[: len(blank_rows)]:
-        steps_end = steps_start + len(row.steps)
-        if row.steps:
-            rows.append(replace(row, steps=batch[steps_start:steps_end]))
-        else:
-            rows.append(row)
-        steps_start = steps_end
-    return _with_expandable_lists(connection, rows)
-
-
-def _with_names_and_ads(
-    connection: Connection, rows: Sequence[DetailedRow], max_ads: int
-) -> list[DetailedRow]:
-    example_keys_by_row = [_example_ad_keys(row, max_ads) for row in rows]
-    old_ad_keys = {key for key in map(_old_ad_key, rows) if key}
-    ads_by_key = read_ads_by_key(connection, old_ad_keys.union(*example_keys_by_row))
-
-    advertiser_ids = {row.advertiser_id for row in rows if row.advertiser_id}
-    advertiser_ids |= {row.domain.advertiser_id for row in rows if row.domain.advertiser_id}
+    ad_keys = {key for key in map(_old_ad_key, batch) if key}
+    for row in batch:
+        ad_keys.update(_example_ad_keys(row, ads))
+    ads_by_key = read_ads_by_key(connection, ad_keys)
+    advertiser_ids = {row.advertiser_id for row in batch if row.advertiser_id}
+    advertiser_ids |= {row.domain.advertiser_id for row in batch if row.domain.advertiser_id}
     names = read_advertiser_names(connection, advertiser_ids)
-    quotes = read_message_quotes(connection, rows)
     # A brand's name is needed only where the sentence's template has a place for it.
-    domains_to_name = {row.domain for row in rows if "{who}" in row.news_kind.sentence}
+    domains_to_name = {row.domain for row in batch if "{who}" in row.news_kind.sentence}
     brands = read_brand_names(connection, domains_to_name)
-    phrases = read_phrases_by_key(connection, {key for row in rows for key in _phrase_keys(row)})
+    statuses = read_statuses(connection, {row.domain.name for row in batch if row.volume_change})
+    messages = read_messages(connection, batch)
+    phrase_keys = {key for row in batch + listed_rows for key in _phrase_keys(row)}
+    for message in messages.values():
+        phrase_keys.update(message.ad_phrase_keys)
+    phrases = read_phrases_by_key(connection, phrase_keys)
 
-    detailed_rows = []
-    for row, example_keys in zip(rows, example_keys_by_row, strict=True):
+    def detail(row: NewsRow, **related_rows: Sequence[DetailedRow]) -> DetailedRow:
         advertiser_id = row.advertiser_id or ""
         old_ad_key = _old_ad_key(row)
-        detailed_row = replace(
-            _with_phrases(row, phrases),
+        message = messages.get(row.id)
+        detailed = DetailedRow.of(
+            row,
             # An advertiser that is followed directly has its ID in place of the domain's name.
             title=names.get(row.domain.name) or row.domain.unicode,
             advertiser=names.get(advertiser_id) or advertiser_id,
-            example_ads=[ads_by_key[key] for key in example_keys if key in ads_by_key],
-            old_ad=ads_by_key.get(old_ad_key) if old_ad_key else None,
             brand=brands.get(row.domain.name, ""),
-            message_quote=quotes.get(row.id, ""),
+            example_ads=[
+                ads_by_key[key] for key in _example_ad_keys(row, ads) if key in ads_by_key
+            ],
+            old_ad=ads_by_key.get(old_ad_key) if old_ad_key else None,
+            message_quote=message.quote(phrases) if message else "",
+            **_phrase_details(row, phrases),
+            **related_rows,
         )
-        detailed_rows.append(detailed_row)
+        return with_volume_change_details(detailed, statuses)
+
+    detailed_rows = []
+    for row in rows:
+        steps = tuple(detail(step) for step in row.steps)
+        listed = tuple(
+            DetailedRow.of(part, **_phrase_details(part, phrases)) for part in _listed_rows(row)
+        )
+        detailed_rows.append(detail(row, steps=steps, listed_rows=listed))
     return detailed_rows
 
 
@@ -125,30 +123,11 @@ def read_ads_by_key(connection: Connection, keys: Collection[AdKey]) -> Mapping[
     return {(item.domain.name, item.ad.advertiser_id, item.ad.creative_id): item for item in ads}
 
 
-def _with_expandable_lists(
-    connection: Connection, rows: Sequence[DetailedRow]
-) -> list[DetailedRow]:
-    """Set `listed_rows`, the events that an expanded row lists. These need only their phrases."""
-    listed_by_row = []
-    phrase_keys = set()
-    for row in rows:
-        if row.copy_change:
-            listed = row.parts[:MAX_EXPANDED]
-        else:
-            listed = row.nested_rows[:MAX_EXPANDED]
-        listed_by_row.append(listed)
-        for event in listed:
-            phrase_keys.update(_phrase_keys(event))
-    phrases = read_phrases_by_key(connection, phrase_keys) if phrase_keys else {}
-
-    expandable_rows = []
-    for row, listed in zip(rows, listed_by_row, strict=True):
-        if listed:
-            opened = [_with_phrases(DetailedRow.blank(event), phrases) for event in listed]
-            expandable_rows.append(replace(row, listed_rows=opened))
-        else:
-            expandable_rows.append(row)
-    return expandable_rows
+def _listed_rows(row: NewsRow) -> Sequence[NewsRow]:
+    """Return the events that an expanded row lists. These need only their phrases."""
+    if row.copy_change:
+        return row.parts[:MAX_EXPANDED]
+    return row.nested_rows[:MAX_EXPANDED]
 
 
 def _phrase_keys(row: NewsRow) -> list[tuple[str, int]]:
@@ -169,9 +148,10 @@ def _current_phrase_ids(row: NewsRow) -> list[int]:
     return phrase_ids
 
 
-def _with_phrases(row: DetailedRow, phrases: Mapping[tuple[str, int], Phrase]) -> DetailedRow:
+def _phrase_details(row: NewsRow, phrases: Mapping[tuple[str, int], Phrase]) -> dict[str, object]:
+    """Return the fields of a `DetailedRow` that come from a copy change's phrases."""
     if row.copy_change is None:
-        return row
+        return {}
     domain = row.domain.name
     current_phrases = [phrases[domain, phrase_id] for phrase_id in _current_phrase_ids(row)]
     first, *variants = current_phrases
@@ -180,11 +160,10 @@ def _with_phrases(row: DetailedRow, phrases: Mapping[tuple[str, int], Phrase]) -
         old_phrase = phrases[domain, row.copy_change.old_phrase_id]
         parsed_phrases.append(old_phrase)
         old_excerpt = old_phrase.excerpt
-    return replace(
-        row,
-        phrase=first.excerpt,
-        old_phrase=old_excerpt,
-        variants=[phrase.excerpt for phrase in variants],
-        former_topics=[topic for phrase in current_phrases for topic in phrase.former_topics],
-        phrases=parsed_phrases,
-    )
+    return {
+        "phrase": first.excerpt,
+        "old_phrase": old_excerpt,
+        "variants": [phrase.excerpt for phrase in variants],
+        "former_topics": [topic for phrase in current_phrases for topic in phrase.former_topics],
+        "phrases": parsed_phrases,
+    }

@@ -1,19 +1,32 @@
 """Quote a new ad message ("Sleep Better Outdoors") in its original context, despite later edits."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 from sqlalchemy import Connection
 
 from ppcfetch.ad_copy.messages import quote_message
-from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
+from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news_kinds import CopyChangeKind
 
 
-def read_message_quotes(connection: Connection, events: Iterable[Event]) -> Mapping[int, str]:
-    """Return the quotation of each new message whose ad is still stored, by event ID."""
+class Message(NamedTuple):
+    """The keys of a new message's phrase, and of all phrases of the ad that first showed it."""
+
+    phrase_key: tuple[str, int]
+    ad_phrase_keys: Sequence[tuple[str, int]]
+
+    def quote(self, phrases: Mapping[tuple[str, int], Phrase]) -> str:
+        """Return the message with its ad's headline or opening."""
+        ad_phrases = [phrases[key] for key in self.ad_phrase_keys]
+        return sanitise_text(quote_message(phrases[self.phrase_key], ad_phrases))
+
+
+def read_messages(connection: Connection, events: Iterable[Event]) -> Mapping[int, Message]:
+    """Return each new message whose ad is still stored, by event ID."""
     ids = [
         event.id
         for event in events
@@ -42,12 +55,10 @@ def read_message_quotes(connection: Connection, events: Iterable[Event]) -> Mapp
         ) version
         WHERE events.id = ANY(CAST({ids} AS bigint[]))
     """
-    rows = run_sql(connection, statement, plan_once=True).all()
-    keys = {(row.domain, phrase_id) for row in rows for phrase_id in row.phrase_ids}
-    phrases = read_phrases_by_key(connection, keys) if keys else {}
-    quotes = {}
-    for row in rows:
-        ad_phrases = [phrases[row.domain, phrase_id] for phrase_id in row.phrase_ids]
-        message = phrases[row.domain, row.phrase_id]
-        quotes[row.id] = sanitise_text(quote_message(message, ad_phrases))
-    return quotes
+    messages = {}
+    for event_id, domain, phrase_id, ad_phrase_ids in run_sql(
+        connection, statement, plan_once=True
+    ):
+        ad_phrase_keys = [(domain, ad_phrase_id) for ad_phrase_id in ad_phrase_ids]
+        messages[event_id] = Message((domain, phrase_id), ad_phrase_keys)
+    return messages

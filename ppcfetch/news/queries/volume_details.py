@@ -10,7 +10,7 @@ viewer or on later checks:
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from typing import NamedTuple
@@ -52,7 +52,9 @@ class Stop(NamedTuple):
     was_reported: bool
 
 
-class _DomainStatus(NamedTuple):
+class DomainStatus(NamedTuple):
+    """What a domain's ads have done since a volume change."""
+
     running_ads: int | None = None
     is_lower_bound: bool = False
     """Whether checks have missed ads, so that `running_ads` is a minimum."""
@@ -148,12 +150,12 @@ def with_running_ads(connection: Connection, events: list[Event]) -> list[Event]
     domains = {event.domain.name for event in events if event.kind is Kind.ADVERTISER_QUIET}
     if not domains:
         return events
-    statuses = _read_statuses(connection, list(domains))
+    statuses = read_statuses(connection, domains)
 
     def add_running_ads(event: Event) -> Event:
         if event.kind is not Kind.ADVERTISER_QUIET or event.domain.advertiser_id:
             return event
-        status = statuses.get(event.domain.name, _DomainStatus())
+        status = statuses.get(event.domain.name, DomainStatus())
         return replace(event, running_ads=status.running_ads)
 
     return [add_running_ads(event) for event in events]
@@ -209,39 +211,34 @@ def _is_phrase_of_launch_size(event: Event) -> bool:
 
 
 def with_volume_change_details(
-    connection: Connection, rows: Sequence[DetailedRow]
-) -> list[DetailedRow]:
-    """Add what the sentence about each volume change needs. The `example_ads` must be loaded."""
-    domains = {row.domain.name for row in rows if row.volume_change}
+    row: DetailedRow, statuses: Mapping[str, DomainStatus]
+) -> DetailedRow:
+    """Add what the sentence about a volume change needs. The `example_ads` must be loaded."""
+    if row.volume_change is None:
+        return row
+    status = statuses.get(row.domain.name, DomainStatus())
+    resumed_on = None
+    if row.kind is Kind.ADS_STOPPED:
+        resumed_on = min((day for day in status.return_days if day > row.day), default=None)
+
+    # The example ads come from one advertiser, which may have only some of the change's ads.
+    ads_by_advertiser = {share.advertiser_id: share.ads for share in row.volume_change.shares}
+    advertiser_ads = ads_by_advertiser.get(row.advertiser_id or "", 0)
+    advertiser_fraction = advertiser_ads / max(sum(ads_by_advertiser.values()), 1)
+    return replace(
+        row,
+        example_ads=distinct_ads(row.example_ads),
+        shared_words=shared_words(row.example_ads, row.brand, advertiser_fraction),
+        running_ads=status.running_ads,
+        is_lower_bound=status.is_lower_bound,
+        resumed_on=resumed_on,
+    )
+
+
+def read_statuses(connection: Connection, domains: Collection[str]) -> dict[str, DomainStatus]:
+    """Return the status of each of the domains whose running ads have been counted."""
     if not domains:
-        return list(rows)
-    statuses = _read_statuses(connection, list(domains))
-
-    def add_details(row: DetailedRow) -> DetailedRow:
-        if row.volume_change is None:
-            return row
-        status = statuses.get(row.domain.name, _DomainStatus())
-        resumed_on = None
-        if row.kind is Kind.ADS_STOPPED:
-            resumed_on = min((day for day in status.return_days if day > row.day), default=None)
-
-        # The example ads come from one advertiser, which may have only some of the change's ads.
-        ads_by_advertiser = {share.advertiser_id: share.ads for share in row.volume_change.shares}
-        advertiser_ads = ads_by_advertiser.get(row.advertiser_id or "", 0)
-        advertiser_fraction = advertiser_ads / max(sum(ads_by_advertiser.values()), 1)
-        return replace(
-            row,
-            example_ads=distinct_ads(row.example_ads),
-            shared_words=shared_words(row.example_ads, row.brand, advertiser_fraction),
-            running_ads=status.running_ads,
-            is_lower_bound=status.is_lower_bound,
-            resumed_on=resumed_on,
-        )
-
-    return [add_details(row) for row in rows]
-
-
-def _read_statuses(connection: Connection, domains: list[str]) -> dict[str, _DomainStatus]:
+        return {}
     statement = t"""
         SELECT domain, running_ads, {IS_LOWER_BOUND_SQL} AS is_lower_bound,
             ARRAY(
@@ -254,9 +251,9 @@ def _read_statuses(connection: Connection, domains: list[str]) -> dict[str, _Dom
             ) AS return_days
         FROM domain_activity
         JOIN domains USING (domain)
-        WHERE domain = ANY(CAST({domains} AS text[]))
+        WHERE domain = ANY(CAST({list(domains)} AS text[]))
     """
     return {
-        row.domain: _DomainStatus(row.running_ads, row.is_lower_bound, row.return_days)
+        row.domain: DomainStatus(row.running_ads, row.is_lower_bound, row.return_days)
         for row in run_sql(connection, statement, plan_once=True)
     }
