@@ -6,13 +6,14 @@ the advertiser "Oak Ltd". If another advertiser has the same name, the end of th
 """
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from sqlalchemy import Connection, Row
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, sanitise_text
+from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.names import brand_name
 
@@ -33,56 +34,49 @@ def id_first(name: str | None, advertiser_id: str) -> str:
 
 def read_disambiguated_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
     """Return display names by ID, only for the advertisers that share their name with another."""
-    names = {}
-    for row in _read_advertisers(connection, ids):
-        if row.is_name_shared:
-            names[row.advertiser_id] = _name_with_id(row.advertiser_id, row.name)
-    return names
+    advertisers = _read_advertisers(connection, ids)
+    return {key: _display_name(row) for key, row in advertisers.items() if row.is_name_shared}
 
 
 def read_advertiser_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
     """Return the display names of stored advertisers by ID. A hidden advertiser's is empty."""
-    names = {}
-    for row in _read_advertisers(connection, ids):
-        if row.is_name_shared:
-            names[row.advertiser_id] = _name_with_id(row.advertiser_id, row.name)
-        else:
-            names[row.advertiser_id] = sanitise_text(row.name)
-    return names
+    return {key: _display_name(row) for key, row in _read_advertisers(connection, ids).items()}
 
 
-def _read_advertisers(connection: Connection, ids: Collection[str]) -> Sequence[Row[Any]]:
-    if not ids:
-        return []
+@once_per_snapshot
+def _read_advertisers(connection: Connection, ids: Collection[str]) -> Mapping[str, Row[Any]]:
     query = t"""
         SELECT advertiser_id, name, (
-            -- This is an equality. Written as an ordered BETWEEN, it forces an index scan;
-            -- otherwise the planner may read the whole table.
-            SELECT true FROM advertisers
-            WHERE name_key(name) BETWEEN wanted.key AND wanted.key
+            -- Asking for the next name in order makes the planner use the index. With an equality,
+            -- it may compute the key of every advertiser.
+            SELECT name_key(name) FROM advertisers
+            WHERE name_key(name) >= wanted.key
             ORDER BY name_key(name)
-            OFFSET 1 LIMIT 1  -- The advertiser matches itself, so look for a second match.
-        ) AS is_name_shared
+            OFFSET 1 LIMIT 1  -- The advertiser matches itself, so look at the second row.
+        ) = wanted.key AS is_name_shared
         FROM (
             SELECT advertiser_id, name, name_key(name) AS key FROM advertisers
-            WHERE advertiser_id = ANY(CAST({list(ids)} AS text[]))
+            WHERE advertiser_id = ANY(CAST({ids} AS text[]))
             OFFSET 0
         ) wanted
     """
-    return run_sql(connection, query, plan_once=True).all()
+    return {row.advertiser_id: row for row in run_sql(connection, query, plan_once=True).all()}
 
 
-def _name_with_id(advertiser_id: str, name: str) -> str:
-    return f"{sanitise_text(name)} ({short_id(advertiser_id)})"
+def _display_name(advertiser: Row[Any]) -> str:
+    name = sanitise_text(advertiser.name)
+    if advertiser.is_name_shared:
+        return f"{name} ({short_id(advertiser.advertiser_id)})"
+    return name
 
 
-def read_names(connection: Connection, targets: Collection[DomainName]) -> Mapping[str, str | None]:
-    """Return the stored names, unaltered, of the known advertisers among the targets, by ID."""
-    ids = [target.name for target in targets if target.advertiser_id]
-    if not ids:
-        return {}
-    query = t"SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY({ids})"
-    return {row.advertiser_id: row.name for row in run_sql(connection, query)}
+@once_per_snapshot
+def read_stored_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str | None]:
+    """Return the names of the known advertisers by ID, unaltered. A hidden name is None."""
+    query = t"""
+        SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST({ids} AS text[]))
+    """
+    return dict(run_sql(connection, query, plan_once=True).all())
 
 
 def read_titles(
@@ -101,14 +95,22 @@ def read_brand_names(connection: Connection, domains: Collection[DomainName]) ->
     name does, or if another of these domains would get the same name.
     """
     titles = {target.name: title for target, title in read_titles(connection, domains).items()}
-    domain_names = [target.name for target in domains if not target.advertiser_id]
-    if not domain_names:
-        return titles
+    brands = _read_brands(
+        connection, [domain.name for domain in domains if not domain.advertiser_id]
+    )
+    uses = Counter(brand.casefold() for brand in brands.values())
+    for domain, brand in brands.items():
+        if uses[brand.casefold()] == 1:
+            titles[domain] = brand
+    return titles
 
+
+@once_per_snapshot
+def _read_brands(connection: Connection, domains: Collection[str]) -> Mapping[str, str]:
     query = t"""
         SELECT wanted.domain,
             (SELECT name FROM advertisers WHERE advertiser_id = largest.advertiser_id)
-        FROM unnest(CAST({domain_names} AS text[])) AS wanted (domain)
+        FROM unnest(CAST({domains} AS text[])) AS wanted (domain)
         CROSS JOIN LATERAL (
             SELECT advertiser_id, ads FROM domain_advertisers
             WHERE domain = wanted.domain
@@ -122,9 +124,4 @@ def read_brand_names(connection: Connection, domains: Collection[DomainName]) ->
         brand = brand_name(advertiser_name, DomainName(domain))
         if brand:
             brands.setdefault(domain, brand)
-
-    uses = Counter(brand.casefold() for brand in brands.values())
-    for domain, brand in brands.items():
-        if uses[brand.casefold()] == 1:
-            titles[domain] = brand
-    return titles
+    return brands

@@ -19,7 +19,7 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, JOIN_COUNT_SQL, Extent, extents_of
 from ppcfetch.catalogue.failing import IS_FAILING_SQL
-from ppcfetch.catalogue.titles import read_disambiguated_names
+from ppcfetch.catalogue.titles import read_disambiguated_names, read_stored_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.rows import as_named_tuples
@@ -242,7 +242,7 @@ def _build_rows(
     ids_to_name: list[str] = []
     for domain in summaries:
         ids_to_name += _unreviewed_ids(summaries[domain], verdicts[domain])[:MAX_NAMES]
-    names = _read_advertiser_names(connection, ids_to_name)
+    names = read_stored_names(connection, ids_to_name)
     extents = extents_of(connection, db_rows)
 
     rows = []
@@ -283,13 +283,6 @@ def _read_verdicts(
     for row in as_named_tuples(run_sql(connection, reviewed_advertisers).all()):
         verdicts[row.domain][row.advertiser_id] = row
     return verdicts
-
-
-def _read_advertiser_names(connection: Connection, ids: list[str]) -> Mapping[str, str | None]:
-    names = t"""
-        SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST({ids} AS text[]))
-    """
-    return dict(run_sql(connection, names).all())
 
 
 def _unreviewed_ids(summary: _Summary, verdicts: _Verdicts) -> Sequence[str]:

@@ -269,7 +269,7 @@ def build_shops(
     """
     names = read_brand_names(connection, domains)
     knowledge = read_period_knowledge(connection, domains, known_in or period)
-    tracked_since = read_tracking_began(connection, domains)
+    tracked_since = read_tracking_began(connection, [domain.name for domain in domains])
     offers_by_topic = {(offer.domain.name, offer.topic): offer for offer in offers}
     rows_by_domain = defaultdict(list)
     for row in rows:

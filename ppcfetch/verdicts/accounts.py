@@ -19,6 +19,7 @@ from sqlalchemy import Connection, Row
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.rows import as_named_tuples
+from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.names import likeness
 from ppcfetch.verdicts.rule import (
@@ -85,12 +86,11 @@ def accounts_for_viewer(
     }
 
 
+@once_per_snapshot
 def read_records(
     connection: Connection, keys: Collection[AdvertiserKey]
 ) -> Mapping[AdvertiserKey, AccountRecord]:
     """Return each advertiser's name match and ad history, which are the same for all viewers."""
-    if not keys:
-        return {}
     rows = _read_histories(connection, keys)
     records = {key: _record_from_row(row) for key, row in rows.items()}
 

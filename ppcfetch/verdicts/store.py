@@ -23,6 +23,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.rule import UserVerdict, Verdict
 from ppcfetch.verdicts.team import is_in_team, is_team_domain
@@ -63,18 +64,25 @@ def viewer_verdicts_sql(condition: Template, viewer: int | None) -> Template:
     """
 
 
-def _domain_verdicts_sql(domains: Collection[str], viewer: int | None) -> Template:
-    return viewer_verdicts_sql(t"domain = ANY(CAST({list(domains)} AS text[]))", viewer)
+@once_per_snapshot
+def _read_verdicts_by_domain(
+    connection: Connection, domains: Collection[str], viewer: int | None
+) -> Mapping[str, Mapping[str, UserVerdict]]:
+    query = viewer_verdicts_sql(t"domain = ANY(CAST({domains} AS text[]))", viewer)
+    verdicts: dict[str, dict[str, UserVerdict]] = {domain: {} for domain in domains}
+    for domain, advertiser, verdict, *origin in run_sql(connection, query, plan_once=True).all():
+        verdicts[domain][advertiser] = UserVerdict(_VERDICT_BY_VALUE[verdict], *origin)
+    return verdicts
 
 
 def read_user_verdicts(
     connection: Connection, domains: Collection[str], viewer: int | None
 ) -> Mapping[AdvertiserKey, UserVerdict]:
     """Return the verdicts that the viewer sees (own, else an operator's), with author and time."""
-    rows = run_sql(connection, _domain_verdicts_sql(domains, viewer), plan_once=True).all()
     return {
-        (domain, advertiser): UserVerdict(_VERDICT_BY_VALUE[verdict], set_by, set_at, by_operator)
-        for domain, advertiser, verdict, set_by, set_at, by_operator in rows
+        (domain, advertiser): verdict
+        for domain, verdicts in _read_verdicts_by_domain(connection, domains, viewer).items()
+        for advertiser, verdict in verdicts.items()
     }
 
 
@@ -82,18 +90,11 @@ def read_given_verdicts(
     connection: Connection, keys: Collection[AdvertiserKey], viewer: int | None
 ) -> dict[AdvertiserKey, Verdict | None]:
     """Like `read_user_verdicts`, but only for `keys`, and without author and time."""
-    requested = set(keys)
-    if not requested:
-        return {}
-    domains = {domain for domain, _advertiser in requested}
-    query = t"""
-        SELECT domain, advertiser_id, verdict FROM ({_domain_verdicts_sql(domains, viewer)}) seen
-    """
-    rows = run_sql(connection, query, plan_once=True).all()
+    verdicts = _read_verdicts_by_domain(connection, {domain for domain, _id in keys}, viewer)
     return {
-        (domain, advertiser): _VERDICT_BY_VALUE[verdict]
-        for domain, advertiser, verdict in rows
-        if (domain, advertiser) in requested
+        (domain, advertiser): verdicts[domain][advertiser].verdict
+        for domain, advertiser in keys
+        if advertiser in verdicts[domain]
     }
 
 

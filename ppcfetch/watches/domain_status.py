@@ -17,7 +17,7 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import Extent, read_extents
 from ppcfetch.catalogue.failing import FAILED_CHECKS_SQL, IS_FAILING_SQL
-from ppcfetch.catalogue.titles import read_disambiguated_names, read_names
+from ppcfetch.catalogue.titles import read_disambiguated_names, read_stored_names
 from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, sanitise_text
@@ -67,7 +67,9 @@ def read_domain_statuses(
     connection: Connection, domains: Sequence[DomainName], since: datetime
 ) -> Sequence[DomainStatus]:
     """Return each domain's status. A first check's results count as changes."""
-    names = read_names(connection, domains)
+    names = read_stored_names(
+        connection, [target.name for target in domains if target.advertiser_id]
+    )
     labels = read_disambiguated_names(connection, names)
     statuses: list[DomainStatus] = []
     for start in range(0, len(domains), STATUS_BATCH_SIZE):

@@ -137,7 +137,7 @@ def _describe_news(page: DomainPage) -> list[str]:
 
     active_ads = sum(figures.active for figures in page.figures.values())
     if page.as_of:
-        first_check_day = read(read_tracking_began, [page.domain]).get(page.domain.name)
+        first_check_day = read(read_tracking_began, [page.domain.name]).get(page.domain.name)
         lines.append(describe_late_start(first_check_day, ReportPeriod.until(page.as_of.day).first))
     lines.append(describe_wording_limit(site().previews, active_ads))
     return lines

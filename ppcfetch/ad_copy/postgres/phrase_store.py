@@ -28,6 +28,7 @@ from ppcfetch.ad_copy.postgres.pending import PendingState
 from ppcfetch.ad_copy.splitting import Piece, Place, split_ad
 from ppcfetch.archive.content import TextOrigin
 from ppcfetch.days import archive_day
+from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import run_for_each_row, run_sql
 from ppcfetch.text.prices.terms import Terms
 
@@ -342,12 +343,11 @@ def read_phrases(connection: Connection, domain: str, ids: Iterable[int]) -> Map
     return {phrase_id: phrase for (_, phrase_id), phrase in phrases.items()}
 
 
+@once_per_snapshot
 def read_phrases_by_key(
     connection: Connection, keys: Collection[tuple[str, int]]
 ) -> Mapping[tuple[str, int], Phrase]:
     """Return phrases by (domain, ID), each with the context that is quoted with it."""
-    if not keys:
-        return {}
     domains = [domain for domain, _phrase_id in keys]
     phrase_ids = [phrase_id for _domain, phrase_id in keys]
     query = t"""

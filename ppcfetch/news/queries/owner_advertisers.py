@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from sqlalchemy import Connection
 
+from ppcfetch.catalogue.titles import read_stored_names
 from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import client_domains_sql, rival_domains_sql, visible_list_entries_sql
@@ -162,8 +163,11 @@ def _select_accounts(
             owners[key] = OwnerAdvertiser(name="", days=days, may_be_reseller=may_be_reseller)
 
     keys_to_name = [key for key in owners if known_verdicts.get(key) is not Verdict.OWN]
-    for key, name in _read_names(connection, keys_to_name).items():
-        owners[key] = owners[key]._replace(name=name)
+    names = read_stored_names(connection, [advertiser for _domain, advertiser in keys_to_name])
+    for key in keys_to_name:
+        domain, advertiser = key
+        if likeness(names.get(advertiser), DomainName(domain)) is not Likeness.SAME:
+            owners[key] = owners[key]._replace(name=sanitise_text(names.get(advertiser)))
     return owners
 
 
@@ -196,20 +200,3 @@ def _read_clients_with_unfamiliar_accounts(
         WHERE domain = ANY(CAST({domains} AS text[]))
     """
     return set(run_sql(connection, query, plan_once=True).scalars())
-
-
-def _read_names(
-    connection: Connection, keys: Collection[AdvertiserKey]
-) -> Mapping[AdvertiserKey, str]:
-    if not keys:
-        return {}
-    ids = [advertiser for _domain, advertiser in keys]
-    query = t"""
-        SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST({ids} AS text[]))
-    """
-    names: dict[str, str] = dict(run_sql(connection, query, plan_once=True).all())
-    return {
-        (domain, advertiser): sanitise_text(names.get(advertiser))
-        for domain, advertiser in keys
-        if likeness(names.get(advertiser), DomainName(domain)) is not Likeness.SAME
-    }

@@ -21,6 +21,7 @@ from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_volume.volume_changes import VolumeChange, effective_date, established_on, lead_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
+from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.queries.event_filter import (
@@ -257,7 +258,7 @@ def read_volume_changes(
     changes = [event for event in candidates if is_in_period(event)]
     if not changes:
         return []
-    tracking_began = read_tracking_began(connection, {event.domain for event in changes})
+    tracking_began = read_tracking_began(connection, {event.domain.name for event in changes})
 
     def may_open_report(event: Event) -> bool:
         if event.volume_change is None:
@@ -294,17 +295,15 @@ def read_last_position(connection: Connection) -> int:
     return position
 
 
-def read_tracking_began(
-    connection: Connection, domains: Iterable[DomainName | str]
-) -> Mapping[str, date]:
+@once_per_snapshot
+def read_tracking_began(connection: Connection, domains: Collection[str]) -> Mapping[str, date]:
     """Return the day of the first complete check of each domain that has had one."""
-    names = list(map(str, domains))
     query = t"""
         SELECT domain, min(day) AS day
         FROM events
-        WHERE domain = ANY(CAST({names} AS text[]))
+        WHERE domain = ANY(CAST({domains} AS text[]))
             AND kind = {Kind.TRACKING_BEGAN}
             AND advertiser_id IS NULL
         GROUP BY domain
     """
-    return {row.domain: row.day for row in run_sql(connection, query)}
+    return {row.domain: row.day for row in run_sql(connection, query, plan_once=True)}

@@ -191,7 +191,7 @@ def read_timeline(
         pages=page_count,
         earlier=earlier,
         later=later,
-        began=read_tracking_began(connection, [domain]).get(domain.name),
+        began=read_tracking_began(connection, [domain.name]).get(domain.name),
         active=sum(counts.active for counts in figures.values()),
         is_unfinished=is_unfinished(connection, [domain]),
     )
