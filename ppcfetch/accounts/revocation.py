@@ -12,6 +12,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.formatting import LOCALE, _, plural
 from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.lists.domain_settings import LINK_COUNT_SQL
 from ppcfetch.watches.visits import count_feeds, renew_feed_secret
 
 
@@ -63,7 +64,9 @@ class RevokedSecrets:
 def revoke_secrets(connection: Connection, user_id: int) -> RevokedSecrets:
     """Delete a user's API keys and CSV links, replace the feed's URL, and pause the webhooks."""
     delete_api_keys = t"DELETE FROM api_keys WHERE user_id = {user_id}"
-    delete_csv_links = t"DELETE FROM offer_links WHERE user_id = {user_id}"
+    delete_csv_links = t"""
+        DELETE FROM offer_links WHERE user_id = {user_id} RETURNING {LINK_COUNT_SQL}
+    """
     # Notifications by e-mail go on, because they always go to the account's own address.
     pause_webhooks = t"""
         UPDATE subscriptions SET next_at = NULL
@@ -71,7 +74,7 @@ def revoke_secrets(connection: Connection, user_id: int) -> RevokedSecrets:
     """
     return RevokedSecrets(
         api_keys=run_sql(connection, delete_api_keys).rowcount,
-        csv_links=run_sql(connection, delete_csv_links).rowcount,
+        csv_links=sum(run_sql(connection, delete_csv_links).scalars()),
         feeds=int(renew_feed_secret(connection, user_id)),
         webhooks=run_sql(connection, pause_webhooks).rowcount,
     )
@@ -81,7 +84,8 @@ def count_all_secrets(connection: Connection) -> RevokedSecrets:
     """Return what `revoke_all_secrets` would end."""
     query = t"""
         SELECT (SELECT count(*) FROM api_keys) AS api_keys,
-            (SELECT count(*) FROM offer_links) AS csv_links,
+            (SELECT CAST(coalesce(sum({LINK_COUNT_SQL}), 0) AS bigint) FROM offer_links)
+                AS csv_links,
             (SELECT count(*) FROM subscriptions WHERE channel = 'webhook' AND next_at IS NOT NULL)
                 AS webhooks
     """

@@ -9,6 +9,11 @@ from sqlalchemy import Connection
 
 from ppcfetch.infrastructure.database.sql import run_sql
 
+CLIENT_TABLE_COUNT_SQL = t"(SELECT count(*) FROM jsonb_object_keys(client_secrets))"
+"""How many clients' tables a row of `offer_links` opens."""
+LINK_COUNT_SQL = t"(num_nonnulls(secret) + {CLIENT_TABLE_COUNT_SQL})"
+"""How many links end with such a row. The two files for the user's own use count as one."""
+
 
 def untick_in_reports(connection: Connection, list_id: int, domains: Sequence[str]) -> None:
     """Untick domains under "Rivals to name" in everybody's report forms.

@@ -22,6 +22,7 @@ from ppcfetch.errors import UnacceptedLosses
 from ppcfetch.followed import visible_lists_sql
 from ppcfetch.formatting import plural
 from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.lists.domain_settings import LINK_COUNT_SQL
 from ppcfetch.verdicts.store import overruled_verdicts_sql
 from ppcfetch.verdicts.team import is_in_team
 
@@ -98,7 +99,10 @@ def describe_suspended(connection: Connection, user_id: int) -> list[str]:
     query = t"""
         SELECT
             (SELECT count(*) FROM reports WHERE user_id = {user_id}) AS links,
-            (SELECT count(*) FROM offer_links WHERE user_id = {user_id}) AS spreadsheets,
+            (
+                SELECT CAST(coalesce(sum({LINK_COUNT_SQL}), 0) AS bigint) FROM offer_links
+                WHERE user_id = {user_id}
+            ) AS spreadsheets,
             (
                 SELECT count(*) FROM subscriptions
                 WHERE user_id = {user_id} AND channel = 'webhook' AND next_at IS NOT NULL

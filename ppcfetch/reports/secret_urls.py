@@ -13,6 +13,7 @@ from sqlalchemy import Engine, Row
 from ppcfetch.followed import editable_lists_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.lists.domain_settings import CLIENT_TABLE_COUNT_SQL
 from ppcfetch.lists.editing import log_edit, require_owner
 
 _PAGE_SIZE = 30
@@ -39,16 +40,18 @@ class ListSecretUrls:
 
     def page(self, list_id: int, user_id: int, number: int) -> _Page:
         """Return a page of a list's URLs, newest first. Only the list's owner gets any."""
-        # `key` is the ID of a report, or of the user who created a CSV URL.
+        # `key` is the ID of a report, or of the user whose CSV URLs are revoked together.
         query = t"""
-            SELECT kind, key, email AS author, made.created_at, client,
+            SELECT kind, key, email AS author, made.created_at, client, has_files, client_tables,
                 disabled_at IS NOT NULL AS is_suspended
             FROM (
-                SELECT 'report' AS kind, id AS key, user_id, created_at, client
+                SELECT 'report' AS kind, id AS key, user_id, created_at, client,
+                    false AS has_files, 0 AS client_tables
                 FROM reports WHERE list_id = {list_id}
                 UNION ALL
-                SELECT 'csv', user_id, user_id, created_at, NULL FROM offer_links
-                WHERE list_id = {list_id}
+                SELECT 'csv', user_id, user_id, created_at, NULL,
+                    secret IS NOT NULL, {CLIENT_TABLE_COUNT_SQL}
+                FROM offer_links WHERE list_id = {list_id}
             ) made JOIN users ON users.id = made.user_id
             WHERE EXISTS (SELECT FROM ({editable_lists_sql(user_id)}) own
                 WHERE id = {list_id} AND user_id = {user_id})

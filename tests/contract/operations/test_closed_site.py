@@ -141,7 +141,7 @@ def test_a_site_with_secrets_opens_only_with_a_choice(
     mark_restored(site.engine)
 
     refusal = str(commands.run("db", "dismiss-restore").exception)
-    assert "1 API key, 1 feed URL, 1 CSV link" in refusal
+    assert "1 API key, 1 feed URL, 2 CSV links" in refusal
     assert commands.run("db", "dismiss-restore", "--revoke", "--keep").exit_code == 2
     assert statuses_of_secrets(site) == [503] * 6
 

@@ -4,6 +4,8 @@ import re
 
 import pytest
 
+from ppcfetch.accounts.revocation import count_all_secrets, revoke_secrets
+from ppcfetch.lists.losses import describe_suspended
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web import test_hidden_rivals
 from tests.contract.web.test_competitor_report import press
@@ -178,3 +180,21 @@ def test_a_long_list_asks_for_the_client_and_says_which_rows_lack_offers(site, t
     assert "no check is complete yet" in rows[-1]["Warnings"]
     assert ["Only the first 200 rows" in row["Warnings"] for row in rows[-2:]] == [False, True]
     assert site.run("SELECT user_id FROM offer_links") == [(ADA.id,)]
+
+
+def test_whoever_ends_all_of_a_users_addresses_is_told_of_each_formula(site, team):
+    ada, bob = team
+    send(ada, "/lists/5/roles", "/account", domains=GONE, role="client")
+    create(bob)
+    create(bob, GONE)
+    assert "2 formulas for clients’ tables" in ada.get("/lists/5/edit").text
+    assert "CSV for spreadsheets" not in ada.get("/lists/5/edit").text
+
+    send(bob, "/lists/5/offers/address", LIST)
+
+    assert "CSV for spreadsheets, and 2 formulas" in ada.get("/lists/5/edit").text
+    with site.engine.begin() as connection:
+        [suspended] = describe_suspended(connection, BOB.id)
+        assert suspended.startswith("3 secret addresses")
+        assert count_all_secrets(connection).csv_links == 3
+        assert revoke_secrets(connection, BOB.id).csv_links == 3

@@ -20,7 +20,7 @@ NEW = "eleven quiet otters"
 STOLEN = {"key", "feed", "CSV link", "webhook"}
 KEPT = {"report link", "mail", "Bob's key", "Bob's webhook"}
 SUMMARY = (
-    "The new password has revoked 1 API key, 1 CSV link and the news feed’s URL."
+    "The new password has revoked 1 API key, 2 CSV links and the news feed’s URL."
     " 1 webhook is paused, and can be resumed under Notifications."
 )
 
