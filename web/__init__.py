@@ -8,6 +8,7 @@ from flask import Flask
 from werkzeug.middleware.proxy_fix import ProxyFix
 
 from ppcfetch.wiring.site import Services
+from ppcfetch.wiring.site_server import THREADS
 from web.accounts import password_links, second_factor
 from web.accounts import views as account
 from web.config import SiteConfig
@@ -28,6 +29,7 @@ from web.http import (
     prefix,
     rate_limits,
     responses,
+    slots,
     targets,
     visitor,
 )
@@ -39,11 +41,14 @@ MAX_BODY_BYTES = 64 * 1024
 MAX_FORM_PARTS = 50
 
 
-def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = False) -> Flask:
+def create_app(
+    services: Services, site: SiteConfig, *, follows_origin: bool = False, threads: int = THREADS
+) -> Flask:
     """Return the site as a WSGI application. It connects to nothing before the first request.
 
     With `follows_origin`, parts of `site` are kept up to date from the database, such as whether
-    the stored ads are real or come from the emulator; see `web.http.origin`.
+    the stored ads are real or come from the emulator; see `web.http.origin`. `threads` is the
+    number of requests that the process serves at once.
     """
     app = Flask(__name__, static_folder=None)
     app.config.from_mapping(
@@ -85,6 +90,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     double_clicks.cache_form_responses(app)
 
     # WSGI middleware, from the innermost to the outermost.
+    slots.install(app, threads)
     static_urls = app.extensions["ppcfetch.assets"]
     with_static_files = assets.StaticFiles(app.wsgi_app, static_urls, https=sends_hsts)
     with_prefix = prefix.UnderPrefix(with_static_files, site.prefix, app.url_map)

@@ -55,7 +55,7 @@ def _create_site(threads: int) -> Flask:
     services = stack.enter_context(open_site(settings, threads=threads))
     stack.enter_context(site_background(settings))
     config = build_site_config(settings, services.limiter_storage)
-    app = create_app(services, config, follows_origin=True)
+    app = create_app(services, config, follows_origin=True, threads=threads)
     # Workers must learn whether the site is public even if no visitor comes.
     try_task("configuration", partial(origin.update_config, app))
     for template in app.jinja_env.list_templates():

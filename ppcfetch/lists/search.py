@@ -3,6 +3,7 @@
 A filter such as `list:Shops` names a domain list by name or ID; the user must be able to see it.
 """
 
+from collections.abc import Sequence
 from dataclasses import replace
 from string.templatelib import Template
 
@@ -30,6 +31,11 @@ def search_for(connection: Connection, viewer: int | None, typed: str, count: in
                 notes.append(_("“{}” names no list that you can see.").format(search_filter))
     search = replace(search, notes=notes, listed=listed.get(False), unlisted=listed.get(True, ()))
     return run_search(connection, search, count)
+
+
+def count_listed_domains(connection: Connection, viewer: int, lists: Sequence[str]) -> int:
+    """Return how many domains some lists have together. Each is given by its name or ID."""
+    return sum(len(_read_list_domains(connection, viewer, name) or ()) for name in lists)
 
 
 def read_searched_roles(

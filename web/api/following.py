@@ -20,6 +20,7 @@ from web.api.answers import Answer
 from web.api.list_rows import ListRow, read_api_rows
 from web.api.operations import ApiResponse
 from web.api.questions import ListPeriod, Question
+from web.http.long_lists import open_list, wait_if_many
 from web.http.problems import InvalidApiRequest, WrongValue
 from web.http.requests import user_actions
 from web.http.visitor import require_user, require_write_key, services
@@ -104,7 +105,7 @@ def get_list(list_id: str, params: RowPeriod) -> ListRows:
         period = parse_list_period(
             params.first_day, params.last_day, params.period, today=user_local_date()
         )
-    return read_list_with_rows(parse_list_id(list_id), period=period)
+    return read_list_with_rows(open_list(parse_list_id(list_id), require_user().id), period=period)
 
 
 def parse_list_id(text: str) -> int:
@@ -121,6 +122,7 @@ def create_list(params: NewList) -> ApiResponse[ListRows]:
     If any domain name is invalid, nothing is created. Needs an API key that may request checks.
     """
     user = require_write_key()
+    wait_if_many(len(params.domains) + len(params.rivals), user.id)
     domains = parse_domains(params.domains, "domains")
     if params.read_all and not params.watch:
         raise InvalidApiRequest(WrongValue(name="read_all", problem="needs `watch`"))
@@ -132,7 +134,7 @@ def create_list(params: NewList) -> ApiResponse[ListRows]:
         at_any_cost = dict.fromkeys([*domains, *rivals])  # Each domain's limit is None.
         services().watches.agree(user.id, at_any_cost)
     url = url_for("api.get_list", list_id=list_id)
-    body = read_list_with_rows(list_id, warning)
+    body = read_list_with_rows(services().lists.get(list_id, user.id), warning)
     return ApiResponse(body, HTTPStatus.CREATED, {"Location": url})
 
 
@@ -159,16 +161,15 @@ def parse_rivals(
 
 
 def read_list_with_rows(
-    list_id: int, warning: str = "", period: ReportPeriod | None = None
+    domain_list: UserDomainList, warning: str = "", period: ReportPeriod | None = None
 ) -> ListRows:
     """Return a list as the user sees it, to answer a request that reads or changes it."""
     user_id = require_user().id
-    domain_list = services().lists.get(list_id, user_id)
     # `model_construct` skips validation, so the rows stay plain dictionaries for `to_json`.
     return ListRows.model_construct(
         **_summarise_list(domain_list, user_id).model_dump(),
         warning=warning or None,
-        rows=read_api_rows(list_id, period),
+        rows=read_api_rows(domain_list.id, period),
         first_day=period.first if period else None,
         last_day=period.last if period else None,
     )

@@ -19,6 +19,7 @@ from web.api.following import (
     read_list_with_rows,
 )
 from web.api.questions import Question
+from web.http.long_lists import open_list, wait_if_many
 from web.http.problems import InvalidApiRequest, WrongValue
 from web.http.requests import user_actions
 from web.http.visitor import require_write_key, services
@@ -61,13 +62,15 @@ def change_list(list_id: str, params: ListChanges, query: Confirmation) -> ListR
     Added domains are checked if they are outdated. If something would be lost, such as a report's
     secret link, you get status 409 with the losses. Needs an API key that may request checks.
     """
-    user, parsed_id, edit = require_write_key(), parse_list_id(list_id), _parse_edit(params)
-    services().lists.get(parsed_id, user.id)  # Raises unless the user may see the list.
+    user, parsed_id = require_write_key(), parse_list_id(list_id)
+    wait_if_many(len(params.add_clients) + len(params.add_rivals) + len(params.remove), user.id)
+    edit = _parse_edit(params)
+    open_list(parsed_id, user.id)  # Wait before the change, so that status 429 means "not done".
     roles_before = services().catalogue.read(read_roles, parsed_id)
     with _explaining_confirmation():
         refusal = user_actions().edit_list(parsed_id, edit, user.id, accepts_losses=query.confirm)
     warning = " ".join([*_describe_ineffective(edit, roles_before), refusal]).strip()
-    return read_list_with_rows(parsed_id, warning)
+    return read_list_with_rows(services().lists.get(parsed_id, user.id), warning)
 
 
 def delete_list(list_id: str, params: Confirmation) -> None:

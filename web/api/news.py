@@ -25,6 +25,7 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.watches.watch_list import read_news_start
 from web.api.answers import Answer, KnownUntil, RunningAds, WithExtent
 from web.api.questions import Question
+from web.http.long_lists import open_list, wait_for_news
 from web.http.visitor import require_user, services
 from web.inbox.summary import event_sentences
 
@@ -148,7 +149,9 @@ def read_news(params: Since) -> NewsPage:
     user_id = require_user().id
     catalogue = services().catalogue
     if params.list:
-        services().lists.get(params.list, user_id)
+        open_list(params.list, user_id)
+    else:
+        wait_for_news(user_id)
     since = catalogue.read(read_news_start, params.since)
     selection = NewsSelection(_event_span(params, since), params.list, params.page)
     return catalogue.read(read_news_page, user_id, selection, since, also_since=params.since)

@@ -14,6 +14,7 @@ from ppcfetch.text.prices.roles import AmountRole
 from web.api.answers import Answer
 from web.api.following import parse_list_id
 from web.api.questions import ListPeriod
+from web.http.long_lists import open_list
 from web.http.visitor import require_user, services
 from web.lists.offers import describe_left_out, offer_export_rows
 from web.lists.periods import parse_list_period, user_local_date
@@ -83,7 +84,7 @@ def list_offers(list_id: str, params: OfferPeriod) -> Offers:
     period = parse_list_period(
         params.first_day, params.last_day, params.period, today=user_local_date()
     )
-    domain_list = services().lists.get(parse_list_id(list_id), user.id)
+    domain_list = open_list(parse_list_id(list_id), user.id)
     offers = services().catalogue.read(read_list_offers, domain_list.id, period, user.id)
     return Offers(
         first_day=period.first,

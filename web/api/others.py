@@ -26,6 +26,7 @@ from web.api.answers import (
 from web.api.domains import read_completion
 from web.api.questions import MAX_API_QUERY_LENGTH, Search
 from web.domain_page.reading import read_domain
+from web.http.long_lists import wait_for_search
 from web.http.visitor import current_user, services, site
 from web.pages.visible_ad import read_visible_ad
 
@@ -91,6 +92,7 @@ def search(params: Search) -> Found:
     """Search for domains, advertisers and words in ads."""
     user = current_user()
     query = sanitise_text(params.q, MAX_API_QUERY_LENGTH)
+    wait_for_search(query)
     results = services().catalogue.read(search_for, user.id if user else None, query, params.limit)
     return Found(
         domains=[

@@ -29,6 +29,7 @@ from web.assistants.sentences import (
     never_checked,
     read_news_causes,
 )
+from web.http.long_lists import open_list
 from web.http.visitor import require_user, services
 from web.lists.periods import is_over, parse_list_period, user_local_date
 
@@ -96,7 +97,7 @@ def get_list(arguments: ListChoice) -> Answer:
     the changes, and until which day its ads are known.
     """
     read, user_id = services().catalogue.read, require_user().id
-    domain_list = services().lists.get(arguments.list_id, user_id)
+    domain_list = open_list(arguments.list_id, user_id)
     period = _choose_period(arguments)
     by_name = RowChoice(domain_list.id, sort=Sort.DOMAIN)
     rows = list(read(read_list_records, by_name, user_id, period, is_over=is_over(period)))

@@ -20,6 +20,7 @@ from ppcfetch.lists.search import read_searched_roles, search_for
 from web.api.questions import MAX_ADS_PER_RESPONSE, MAX_API_QUERY_LENGTH, Question
 from web.assistants.answers import Answer, Start, quote
 from web.assistants.sentences import MAX_NAME_LENGTH, describe_limits, describe_wording
+from web.http.long_lists import wait_for_search
 from web.http.visitor import require_user, services
 
 _WHY_UNKNOWN = {
@@ -50,6 +51,7 @@ def search(arguments: SearchQuery) -> Answer:
     """
     query = sanitise_text(arguments.query, MAX_API_QUERY_LENGTH)
     read, user_id = services().catalogue.read, require_user().id
+    wait_for_search(query)
     results = read(search_for, user_id, query, MAX_ADS_PER_RESPONSE)
     by_domain = read(sum_up_by_domain, results.search, results.ads)
     roles = read(read_searched_roles, user_id, results.search)

@@ -13,7 +13,6 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from http import HTTPStatus
 from itertools import chain
-from threading import BoundedSemaphore
 
 from flask import Blueprint, Response, g, redirect, render_template, request, url_for
 from werkzeug.utils import secure_filename
@@ -37,6 +36,7 @@ from ppcfetch.formatting import _, number
 from ppcfetch.infrastructure.database.spool import spooled
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from web.http.requests import require_feature
+from web.http.slots import take_download_slot
 from web.http.visitor import require_user, services, site
 from web.inbox.selection import parse_whole_number
 from web.rendering.costs import allowance_left
@@ -45,9 +45,6 @@ MAX_ADS = 50_000
 """A download contains at most this many ads. The command `ppcfetch evidence` has no limit."""
 
 blueprint = Blueprint("evidence", __name__)
-
-_download_slots = BoundedSemaphore(2)
-"""Limits concurrent downloads per process. Each takes a thread, and its size in temporary space."""
 
 
 @blueprint.get("/advertisers/<advertiser_id>/evidence.zip")
@@ -153,11 +150,9 @@ def _require_downloadable(advertiser_id: str) -> EvidenceSubject:
 def download(
     advertiser_id: str, creative_id: str | None = None, *, case_ads: BrandAds | None = None
 ) -> Response:
-    """Send the ZIP of an advertiser, of one ad, or of a case's ads. Raises: NotAllowedNow."""
-    if not _download_slots.acquire(blocking=False):
-        raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))
+    """Send the ZIP of an advertiser, of one ad, or of a case's ads. Raises: TooManyRequests."""
+    take_download_slot()  # Each download takes a thread, and its size in temporary space.
     with ExitStack() as stack:
-        stack.callback(_download_slots.release)
         archive = site().archive_site or PUBLIC_ARCHIVE
         zip_stream = services().write_evidence(
             advertiser_id, creative_id, archive=archive, invented=site().invented, choice=case_ads
@@ -165,7 +160,7 @@ def download(
         chunks = stack.enter_context(closing(spooled(zip_stream)))
         # Take the first chunk now, so that an early error is raised before the response starts.
         response = Response(chain([next(chunks)], chunks), mimetype="application/zip")
-        # From here on the response frees the slot and the stream, once it has been sent.
+        # From here on the response frees the stream, once it has been sent.
         response.call_on_close(stack.pop_all().close)
     kind = "case" if case_ads else "evidence"
     name = secure_filename(f"{kind}-{creative_id or advertiser_id}-{datetime.now(UTC):%F}.zip")

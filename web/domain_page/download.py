@@ -1,8 +1,6 @@
 """Stream a domain's ads as a CSV or JSON Lines file, for the `download` view."""
 
-from contextlib import ExitStack
 from itertools import chain
-from threading import BoundedSemaphore
 
 from flask import Response, request
 
@@ -17,14 +15,12 @@ from ppcfetch.errors import InvalidFilter, NotAllowedNow
 from ppcfetch.formatting import _
 from web.domain_page.every_ad import list_query
 from web.domain_page.selection import selection_from
+from web.http.slots import take_download_slot
 from web.http.visitor import services, site
 
 TYPES = {FileFormat.CSV: "text/csv", FileFormat.JSONL: "application/jsonl"}
 BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}".encode()
 """Without it, Excel does not read a CSV file as UTF-8."""
-
-_download_slots = BoundedSemaphore(2)
-"""Limits concurrent downloads per process, so that slow clients leave threads for pages."""
 
 
 def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
@@ -67,15 +63,11 @@ def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
         suffix = "some-ads"
     elif extent.is_partial:
         suffix = "newest-ads"
-    if not _download_slots.acquire(blocking=False):
-        raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))
-    with ExitStack() as stack:
-        stack.callback(_download_slots.release)
-        chunks = services().catalogue.export(selection, file_format)
-        bom = BYTE_ORDER_MARK if file_format is FileFormat.CSV else b""
-        # Read the first chunk now, so that an early failure still gets an error page.
-        response = Response(chain([bom + next(chunks, b"")], chunks), mimetype=TYPES[file_format])
-        response.call_on_close(stack.pop_all().close)
+    take_download_slot()
+    chunks = services().catalogue.export(selection, file_format)
+    bom = BYTE_ORDER_MARK if file_format is FileFormat.CSV else b""
+    # Read the first chunk now, so that an early failure still gets an error page.
+    response = Response(chain([bom + next(chunks, b"")], chunks), mimetype=TYPES[file_format])
     filename = f"{domain.name}-{suffix}.{file_format}"
     response.headers["Content-Disposition"] = f"attachment; filename={filename}"
     return response

@@ -30,6 +30,7 @@ from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
 from ppcfetch.watches.domain_status import read_now
 from ppcfetch.watches.paused import read_paused_alerts
+from web.http.long_lists import wait_for_news
 from web.http.targets import parse_path_target
 from web.http.visitor import keep_private, services
 from web.inbox.selection import parse_whole_number
@@ -99,6 +100,7 @@ def watch_feed(feed: UUID, kind: str) -> Response:
     owner = services().visits.owner_of(feed)
     if owner is None:
         raise NotFound("there is no such feed")
+    wait_for_news(owner)
     events = services().catalogue.read(read_feed_events, owner, USER_FEED_AGE)
     page_url = url_for("pages.home", _external=True)
     title = _("What is new on your domains")

@@ -34,6 +34,7 @@ from ppcfetch.watches.lateness.stoppages import read_stoppages
 from ppcfetch.watches.paused import read_paused
 from ppcfetch.watches.visits import Visit
 from ppcfetch.watches.watch_list import read_look_ups, read_news_start
+from web.http.long_lists import open_list, wait_if_many
 from web.http.visitor import is_guest, require_user, services, site
 from web.inbox.due_reports import read_due_section
 from web.inbox.menu import count_pending_reviews
@@ -80,8 +81,9 @@ def show() -> str:
     today = archive_day(now)
     chosen_list = None
     if selection.list_id:
-        chosen_list = services().lists.get(selection.list_id, user_id)
+        chosen_list = open_list(selection.list_id, user_id)
     followed = read(read_followed_domains, user_id, since, now - site().stale_window)
+    wait_if_many(followed.count, user_id)
     if is_unread_selected(selection) and not wants_all_counted():
         # After a long absence, counting every new ad would make the page slow.
         selection = read(limit_unread, user_id, followed.domains, selection, since=since)

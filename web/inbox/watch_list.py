@@ -23,6 +23,7 @@ from ppcfetch.formatting import _, number, plural
 from ppcfetch.inbox.watched import WatchedDomainNews, read_news_page
 from web.domain_page.download import BYTE_ORDER_MARK
 from web.http.flash import FlashMessage, set_flash
+from web.http.long_lists import wait_for_news
 from web.http.requests import user_actions
 from web.http.targets import submitted_role
 from web.http.visitor import RefusedToGuest, is_guest, require_user, services
@@ -63,7 +64,9 @@ def download() -> Response:
     user = require_user()
     visit = services().visits.read(user.id)
     since = inbox.news_start_time(visit)
-    news = services().catalogue.read(read_news_page, user.id, parse_news_selection(visit), since)
+    selection = parse_news_selection(visit)
+    wait_for_news(user.id, selection.list_id)
+    news = services().catalogue.read(read_news_page, user.id, selection, since)
     file = StringIO()
     writer = csv.writer(file, lineterminator="\n")
     writer.writerow(COLUMNS)

@@ -9,6 +9,7 @@ from ppcfetch.errors import UnacceptedLosses
 from ppcfetch.formatting import _, plural
 from ppcfetch.lists.lists import ListSettings
 from web.http.confirmation import accepts_losses, ask_to_accept
+from web.http.long_lists import open_list, wait_if_many_are_sent
 from web.http.requests import user_actions
 from web.http.visitor import require_user, services
 from web.lists import blueprint
@@ -25,6 +26,7 @@ SHARED_MESSAGE = _("Everybody who signs in here can see this list now, but canno
 @blueprint.post("/lists/<int:list_id>/check")
 def check(list_id: int) -> Response:
     """Request checks of a list's outdated domains, or with `what=failed` retry the failed ones."""
+    open_list(list_id, require_user().id)
     user_actions().check_list(
         list_id, require_user().id, failed=request.form.get("what") == "failed"
     )
@@ -43,6 +45,7 @@ def cancel(list_id: int) -> Response:
 def watch(list_id: int) -> Response:
     """Start or stop watching a list."""
     user = require_user()
+    open_list(list_id, user.id)
     if request.form.get("watch") == "no":
         try:
             services().lists.unwatch(list_id, user.id, accepts_losses=accepts_losses())
@@ -82,6 +85,8 @@ def change(list_id: int) -> Response:
 @blueprint.post("/lists/<int:list_id>/remove")
 def remove(list_id: int) -> Response:
     """Remove the submitted domains from a list."""
+    open_list(list_id, require_user().id)
+    wait_if_many_are_sent()
     user, domains = require_user(), submitted_draft().domains
     try:
         removed = services().lists.remove(

@@ -12,6 +12,7 @@ from flask import Response, request
 from ppcfetch.catalogue.export import FileFormat, escape_csv_cell, format_cell
 from ppcfetch.reports.list_records import RECORD_COLUMNS, read_list_records
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
+from web.http.long_lists import open_list
 from web.http.visitor import require_user, services
 from web.lists import blueprint
 from web.lists.periods import parse_period_in_url, read_local_date
@@ -25,7 +26,7 @@ _SEPARATORS = {"countries": " ", "unreviewed_advertisers": "; ", "unreviewed_ids
 def download(list_id: int, file_format: str) -> Response:
     """Send a list's rows as a file, filtered and sorted like the table."""
     user_id = require_user().id
-    name = services().lists.get(list_id, user_id).name
+    name = open_list(list_id, user_id).name
     return domains_file(list_id, user_id, name, FileFormat(file_format))
 
 

@@ -20,6 +20,7 @@ from ppcfetch.lists.team import read_stopped_webhook_authors
 from ppcfetch.reports.secret_urls import SecretUrlKind
 from web.domain_page.selection import parse_enum
 from web.http.confirmation import accepts_losses, ask_to_accept
+from web.http.long_lists import wait_if_many_are_sent
 from web.http.targets import submitted_role
 from web.http.visitor import require_user, services
 from web.lists import blueprint
@@ -54,6 +55,7 @@ def edit(list_id: int) -> str:
 @blueprint.post("/lists/<int:list_id>/roles")
 def set_role(list_id: int) -> Response:
     """Give the submitted domains the submitted role in a list."""
+    wait_if_many_are_sent()
     role = submitted_role()
     domains = submitted_draft().domains  # The form's text is parsed like that of a new list.
     back = url_for("lists.edit", list_id=list_id)

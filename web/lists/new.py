@@ -17,6 +17,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import plural
 from ppcfetch.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
 from ppcfetch.lists.roles import read_roles
+from web.http.long_lists import open_list, wait_if_many_are_sent
 from web.http.requests import user_actions
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
@@ -42,6 +43,7 @@ def new() -> str:
 @blueprint.post("/lists/preview")
 def preview() -> Response:
     """Show the domains parsed from the submitted text and file, without storing anything."""
+    wait_if_many_are_sent()
     domain_list = _target_list()
     contents, file = submitted_inputs(), request.files.get("file")
     parts = {
@@ -62,6 +64,7 @@ def preview() -> Response:
 @blueprint.post("/lists")
 def create() -> Response:
     """Create a list, and request checks of its outdated domains."""
+    wait_if_many_are_sent()
     user, draft = require_user(), submitted_draft()
     try:
         list_id, refusal = user_actions().create_list(
@@ -80,6 +83,8 @@ def create() -> Response:
 @blueprint.post("/lists/<int:list_id>/add")
 def add(list_id: int) -> Response:
     """Add domains to a list, and request checks of those that are outdated."""
+    open_list(list_id, require_user().id)
+    wait_if_many_are_sent()
     user, draft = require_user(), submitted_draft()
     added, refusal = user_actions().add_to_list(list_id, draft.domains, user.id, draft.rivals)
     summary = plural(added, "{} domain was added.", "{} domains were added.")
@@ -113,7 +118,7 @@ def _target_list() -> UserDomainList | None:
     list_id = request.values.get("list", 0, type=int)
     if not list_id:
         return None
-    return services().lists.get(list_id, require_user().id)
+    return open_list(list_id, require_user().id)
 
 
 def _render_form(domain_list: UserDomainList | None, problem: str | None = None) -> str:

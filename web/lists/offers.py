@@ -16,6 +16,7 @@ from ppcfetch.formatting import _, number, plural
 from ppcfetch.lists.roles import Role
 from ppcfetch.reports.overview import ListOffers, read_list_offers
 from ppcfetch.reports.period import ReportPeriod
+from web.http.long_lists import open_list
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.download import csv_file
@@ -63,7 +64,7 @@ type _Cell = str | int | bool | Decimal | date | None
 def download_offers(list_id: int) -> Response:
     """Send a list's offers to a signed-in user."""
     user = require_user()
-    return offers_file(list_id, user.id, f"{services().lists.get(list_id, user.id).name} offers")
+    return offers_file(list_id, user.id, f"{open_list(list_id, user.id).name} offers")
 
 
 def offer_export_rows(listed: ListOffers, period: ReportPeriod) -> Sequence[Mapping[str, _Cell]]:

@@ -13,6 +13,7 @@ from ppcfetch.inbox.reviews import read_list_review
 from ppcfetch.lists.table import LIST_PAGE_SIZE
 from ppcfetch.verdicts import Verdict
 from web.domain_page.selection import parse_enum
+from web.http.long_lists import open_list
 from web.http.visitor import require_user, services
 from web.inbox.menu import count_pending_reviews
 from web.lists import blueprint
@@ -24,7 +25,7 @@ from web.lists.table import parse_row_choice
 def review(list_id: int) -> str:
     """Show the list's unreviewed and disputed advertisers, the most suspicious first."""
     user, choice = require_user(), parse_row_choice(list_id, request.args)
-    domain_list = services().lists.get(list_id, user.id)
+    domain_list = open_list(list_id, user.id)
     rows = services().catalogue.read(
         read_list_review, user.id, list_id, choice.text, page=choice.page
     )

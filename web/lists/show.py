@@ -30,6 +30,7 @@ from ppcfetch.verdicts.words import VERDICT_LABELS
 from ppcfetch.watches.finishing import describe_waiting_checks, read_last_forecast
 from ppcfetch.watches.known_days import NewsLimits, read_news_limits, read_news_limits_of_list
 from web.domain_page.views import FULL_UPDATE_HEADERS
+from web.http.long_lists import open_list
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.bar import ListBar, build_list_bar
@@ -67,7 +68,7 @@ def index() -> str:
 @blueprint.get("/lists/<int:list_id>")
 def show(list_id: int) -> str:
     """Show a list."""
-    domain_list = services().lists.get(list_id, require_user().id)
+    domain_list = open_list(list_id, require_user().id)
     return _render_list(domain_list)
 
 
@@ -80,7 +81,7 @@ def progress(list_id: int) -> Response:
     for the reader. An unfinished overview polls with `part=overview`, and gets the whole page once
     its ads are read.
     """
-    domain_list = services().lists.get(list_id, require_user().id)
+    domain_list = open_list(list_id, require_user().id)
     if request.args.get("part") == "overview":
         if services().catalogue.read(is_list_unfinished, list_id):
             return make_response("", HTTPStatus.NO_CONTENT)

@@ -19,6 +19,7 @@ from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.reports.client_table import HEADINGS, read_client_table
 from ppcfetch.reports.offer_links import ListFile
 from ppcfetch.reports.report import ReportOptions
+from web.http.long_lists import open_list
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.download import csv_file, domains_file
@@ -48,6 +49,7 @@ class SpreadsheetSection:
 def load_offers(secret: str) -> Response:
     """Send a list's offers to anybody who has the secret URL, without revealing the list's name."""
     list_id, user_id = services().offer_links.find(secret, ListFile.OFFERS)
+    open_list(list_id, user_id)
     return offers_file(list_id, user_id, "offers", may_name=False)
 
 
@@ -55,6 +57,7 @@ def load_offers(secret: str) -> Response:
 def load_domains(secret: str) -> Response:
     """Send a list's rows to anybody who has the secret URL, without revealing the list's name."""
     list_id, user_id = services().offer_links.find(secret, ListFile.DOMAINS)
+    open_list(list_id, user_id)
     return domains_file(list_id, user_id, "domains", FileFormat.CSV, with_mentions=False)
 
 
@@ -62,6 +65,7 @@ def load_domains(secret: str) -> Response:
 def load_client_table(secret: str) -> Response:
     """Send a client's table to anybody who has its secret URL, by default that of last week."""
     list_id, user_id, client = services().offer_links.find_client(secret)
+    open_list(list_id, user_id)
     today = read_local_date(user_id)
     if any(request.args.get(name) for name in ("from", "to", "period")):
         period = parse_period_in_url(today)

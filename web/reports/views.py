@@ -30,6 +30,7 @@ from ppcfetch.reports.period import DAY
 from ppcfetch.reports.report import MAX_COMMENT, MAX_COMPARED, MAX_SENDER, MAX_TITLE
 from ppcfetch.reports.saved_form import SavedForm
 from web.http.flash import FlashMessage, set_flash
+from web.http.long_lists import open_list
 from web.http.visitor import keep_private, require_user, services
 from web.lists.periods import (
     describe_early_end,
@@ -111,6 +112,7 @@ def preview(list_id: int) -> BaseResponse | tuple[str, int]:
 def share(list_id: int) -> BaseResponse | tuple[str, int]:
     """Create a secret link with only the ticked content. On error, redisplay the user's input."""
     _require_list(list_id)
+    open_list(list_id, require_user().id)
     roles = services().catalogue.read(read_roles, list_id)
     form, unticked_earlier = prefill_form(list_id, roles, request.form, is_posted=True)
     try:
@@ -145,6 +147,7 @@ def revoke(list_id: int, link_id: int) -> BaseResponse:
 def change_logo(list_id: int) -> BaseResponse | tuple[str, int]:
     """Replace or remove the user's logo, and show the report again with all choices."""
     _require_list(list_id)
+    open_list(list_id, require_user().id)
     user, file = require_user(), request.files.get("logo")
     try:
         if "remove" in request.form:
@@ -175,7 +178,7 @@ def _handle_form(
         is_posted = False  # A logo came without the form, which must not count as an empty one.
 
     user = require_user()
-    domain_list = services().lists.get(list_id, user.id)
+    domain_list = open_list(list_id, user.id)
     roles = services().catalogue.read(read_roles, list_id)
     form, unticked_earlier = prefill_form(list_id, roles, submitted, is_posted=is_posted)
     links = services().reports.of_list(list_id, user.id)

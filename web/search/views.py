@@ -40,6 +40,7 @@ from ppcfetch.formatting import _, number, plural, sanitise_text
 from ppcfetch.lists.search import search_for
 from web.domain_page.facets import FacetGroup, Option
 from web.domain_page.redirects import with_subdomain_note
+from web.http.long_lists import wait_for_search
 from web.http.visitor import current_user, may_browse, services, site
 from web.pages import blueprint
 from web.rendering.formatting import ad_text, highlight_matches
@@ -170,6 +171,7 @@ def _run_search(query: str) -> Results:
     user = current_user()
     user_id = user.id if user else None
     cleaned = sanitise_text(query, MAX_QUERY_CHARS)
+    wait_for_search(cleaned)
     results = services().catalogue.read(search_for, user_id, cleaned, SEARCH_AD_LIMIT)
     if len(query.strip()) <= MAX_QUERY_CHARS:
         return results

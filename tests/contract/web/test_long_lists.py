@@ -1,0 +1,176 @@
+"""Requests about many domains take turns, and an assistant's answer costs what it shows."""
+
+import pytest
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.reports.offer_links import ListFile
+from tests.support.assistant import Assistant
+from tests.support.long_lists import store_long_list
+from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, a_fetch, an_ad, token_in
+from web.http.long_lists import MAX_SHORT_BODY_BYTES, MAX_SHORT_LIST
+from web.http.slots import Slots
+
+BUSY = "Too many large requests are running. Please try again in 10 seconds."
+COSTLY_SLOTS = "ppcfetch.costly_slots"
+NEVER_WAITING = {
+    "api.delete_list",
+    "lists.attach_alert",
+    "lists.cancel",
+    "lists.change",
+    "lists.change_client_address",
+    "lists.delete",
+    "lists.edit",
+    "lists.judge",
+    "lists.replace_address",
+    "lists.revoke_address",
+    "lists.set_for_team",
+    "lists.set_role",
+    "lists.show_mentions",
+    "reports.revoke",
+}
+"""These read no rows of the list. Most of them stop something, which must work in a flood too."""
+
+
+class Owner:
+    """Ada, who watches list 1, with her browser, her key and her secret URLs."""
+
+    def __init__(self, site, size):
+        store_long_list(site, 1, size, ADA)
+        site.services.lists.watch(1, ADA.id)
+        site.join_team()
+        self.browser = site.signed_in()
+        self.token = token_in(self.browser.get("/lists/new").text)
+        self.assistant = Assistant.of(site, ADA, may_request=True)
+
+        links = site.services.offer_links
+        links.replace(1, ADA.id)
+        links.add_client_url(1, ADA.id, DomainName("shop1x1.example"))
+        secrets = links.secrets_of(1, ADA.id)
+        self.sheet = f"/reports/{secrets.of_files[ListFile.DOMAINS]}/domains.csv"
+        self.paths = [
+            self.sheet,
+            f"/reports/{secrets.of_files[ListFile.OFFERS]}/offers.csv",
+            f"/reports/{secrets.of_clients['shop1x1.example']}/table.csv",
+            f"/watch/{site.services.visits.note(ADA.id).feed}.atom",
+            "/",
+            "/?list=1",
+            "/watch",
+            "/watch.csv",
+            "/watch.csv?list=1",
+            "/search?q=tents+list:1",
+            "/api/v1/search?q=tents+list:1",
+            "/api/v1/news",
+            "/api/v1/news?list=1",
+        ]
+
+    def send(self, method, path, **fields):
+        if path.startswith("/api/"):
+            body = None if method == "GET" else fields
+            return self.browser.open(path, method=method, json=body, headers=self.assistant.headers)
+        form = None if method == "GET" else {"csrf_token": self.token, **fields}
+        return self.browser.open(path, method=method, data=form)
+
+
+@pytest.fixture
+def fill_slots(site, monkeypatch):
+    return lambda: monkeypatch.setitem(site.app.extensions, COSTLY_SLOTS, Slots(places=0))
+
+
+@pytest.fixture
+def one_place(site, monkeypatch):
+    monkeypatch.setitem(site.app.extensions, COSTLY_SLOTS, Slots(places=1))
+
+
+def requests_about_list(site):
+    """Return the method and path of each route with a list's ID that must wait for a slot."""
+    urls, requests = site.app.url_map.bind("localhost"), []
+    for rule in site.app.url_map.iter_rules():
+        if "list_id" in rule.arguments and rule.endpoint not in NEVER_WAITING:
+            [method] = rule.methods - {"HEAD", "OPTIONS"}
+            values = {"list_id": 1, "file_format": "csv"}
+            path = urls.build(rule.endpoint, {name: values[name] for name in rule.arguments})
+            requests.append((method, path))
+    return requests
+
+
+@pytest.mark.proof
+def test_without_a_slot_every_request_about_a_long_list_is_refused(site, fill_slots):
+    ada = Owner(site, MAX_SHORT_LIST + 1)
+    fill_slots()
+
+    for method, path in [*requests_about_list(site), *(("GET", path) for path in ada.paths)]:
+        response = ada.send(method, path)
+
+        assert (response.status_code, response.headers["Retry-After"]) == (429, "10"), path
+        assert BUSY in (response.json["detail"] if path.startswith("/api/") else response.text)
+    assert ada.assistant.refusal("get_list", list_id=1) == BUSY
+    assert ada.assistant.refusal("get_news") == BUSY
+    assert ada.assistant.refusal("search", query="list:1") == BUSY
+    assert site.signed_in(BOB).get("/lists/1").status_code == 404
+
+
+@pytest.mark.proof
+def test_a_short_list_needs_no_slot(site, fill_slots):
+    ada = Owner(site, MAX_SHORT_LIST)
+    fill_slots()
+
+    for path in ada.paths:
+        assert ada.send("GET", path).status_code == 200, path
+    for method, path in requests_about_list(site):
+        assert ada.send(method, path).status_code != 429, path
+    assert "It has 100 domains" in ada.assistant.ask("get_list", list_id=1)
+
+
+@pytest.mark.proof
+def test_a_refused_change_is_not_made(site, fill_slots):
+    ada = Owner(site, 1)
+    domains = [f"new{number}.example" for number in range(MAX_SHORT_LIST + 1)]
+    text = "new.example".ljust(MAX_SHORT_BODY_BYTES)
+    fill_slots()
+
+    responses = [
+        ada.send("POST", "/api/v1/lists", name="New", domains=domains),
+        ada.send("PATCH", "/api/v1/lists/1", add_rivals=domains),
+    ]
+    for path in ("", "/preview", "/1/add", "/1/remove", "/1/roles"):
+        responses.append(ada.send("POST", f"/lists{path}", name="New", domains=text))
+
+    assert {response.status_code for response in responses} == {429}
+    assert [listed.domains for listed in site.services.lists.visible_to(ADA.id)] == [1]
+
+
+def test_a_flooded_secret_address_does_not_keep_its_owner_from_her_list(site):
+    ada = Owner(site, MAX_SHORT_LIST + 1)
+
+    with site.visitor().get(ada.sheet, buffered=False):
+        assert ada.send("GET", "/lists/1").status_code == 200
+
+
+@pytest.mark.proof
+@pytest.mark.usefixtures("one_place")
+def test_a_slot_is_held_until_the_response_is_closed_also_after_an_error(site, monkeypatch):
+    ada = Owner(site, MAX_SHORT_LIST + 1)
+
+    with site.visitor().get(ada.sheet, buffered=False):  # A client that leaves without reading.
+        assert ada.send("GET", ada.sheet).status_code == 429
+    assert ada.send("GET", f"{ada.sheet}?from=never").status_code in {400, 409}
+    with monkeypatch.context() as broken:
+        broken.setattr("web.lists.spreadsheet.domains_file", None)
+        assert ada.send("GET", ada.sheet).status_code == 500
+    assert ada.send("HEAD", ada.sheet).status_code == 200
+    ada.assistant.ask("get_news")
+    assert ada.send("GET", ada.sheet).status_code == 200
+
+
+def test_a_process_streams_two_downloads_at_once(site):
+    site.store(a_fetch(), ads=[an_ad(1)])
+    site.join_team()
+    browser = site.signed_in()
+    ads, evidence = f"{ADDRESS}/ads.csv", f"/advertisers/{ADVERTISER}/evidence.zip"
+
+    with browser.get(ads, buffered=False) as first, browser.get(evidence, buffered=False) as second:
+        third = browser.get(ads)
+
+    assert [one.status_code for one in (first, second, third)] == [200, 200, 429]
+    assert third.headers["Retry-After"] == "10"
+    assert browser.get(evidence).status_code == 200
