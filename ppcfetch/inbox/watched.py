@@ -40,14 +40,16 @@ class WatchedDomainNews:
 
     status: DomainStatus
     """When the domain was checked, and its ad counts."""
-    events: Sequence[DetailedRow]
-    """The most important events, with related events merged and details loaded."""
+    rows: Sequence[NewsRow]
+    """The most important events, with related events merged."""
     more: int
-    """The number of events that did not fit into `events`."""
+    """The number of events that did not fit into `rows`."""
     began: date | None
     """The day of the domain's first complete check."""
     warning: str = ""
     """The sentence that says why the domain's latest days are unknown, if that needs saying."""
+    events: Sequence[DetailedRow] = ()
+    """The `rows` with their details. It is empty until `with_event_details` has loaded them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +88,42 @@ def read_news_page(
     """
     span = selection.span
     domains = read_domains(connection, user_id, selection.list_id)
+    events = read_ranked_events(connection, user_id, domains, selection, also_since=also_since)
+
+    baseline = since
+    if span.after is not None and span.known_after is None:
+        # The selection has no start time, so the baseline is just before its earliest event.
+        baseline = read_now(connection)
+        if events:
+            baseline = min(event.known_at for event in events) - _MICROSECOND
+
+    position = read_last_position(connection)
+    if span.until is not None:
+        position = min(position, span.until)
+    page_end = selection.page * _PAGE_SIZE
+    page_events = events[page_end - _PAGE_SIZE : page_end]
+    by_domain = read_by_domain(connection, domains, events, baseline)
+    return NewsPage(
+        now=read_now(connection),
+        since=baseline,
+        position=position,
+        domains=with_event_details(connection, by_domain),
+        events=with_details(connection, page_events),
+        count=len(events),
+        has_more=len(events) > page_end,
+    )
+
+
+def read_ranked_events(
+    connection: Connection,
+    user_id: int,
+    domains: Sequence[str],
+    selection: NewsSelection,
+    *,
+    also_since: date | None,
+) -> Sequence[Event]:
+    """Return all selected events of the domains and of brand alerts; see `read_news_page`."""
+    span = selection.span
     events = read_events(connection, domains, span, user_id)
 
     starts_at_position = span.after is not None
@@ -98,29 +136,7 @@ def read_news_page(
     if selection.list_id:
         listed = frozenset(domains)
         brand_events = [event for event in brand_events if event.domain.name in listed]
-    events = rank(with_roles(connection, user_id, [*events, *brand_events]))
-
-    baseline = since
-    if starts_at_position and span.known_after is None:
-        # The selection has no start time, so the baseline is just before its earliest event.
-        baseline = read_now(connection)
-        if events:
-            baseline = min(event.known_at for event in events) - _MICROSECOND
-
-    position = read_last_position(connection)
-    if span.until is not None:
-        position = min(position, span.until)
-    page_end = selection.page * _PAGE_SIZE
-    page_events = events[page_end - _PAGE_SIZE : page_end]
-    return NewsPage(
-        now=read_now(connection),
-        since=baseline,
-        position=position,
-        domains=_read_by_domain(connection, domains, events, baseline),
-        events=with_details(connection, page_events),
-        count=len(events),
-        has_more=len(events) > page_end,
-    )
+    return rank(with_roles(connection, user_id, [*events, *brand_events]))
 
 
 def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Sequence[Event]:
@@ -147,7 +163,16 @@ def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Se
     return with_roles(connection, user_id, [*events, *brand_events])
 
 
-def _read_by_domain(
+def with_event_details(
+    connection: Connection, entries: Sequence[WatchedDomainNews]
+) -> Sequence[WatchedDomainNews]:
+    """Return the entries with their `events`. This is costly, so pass only those that are shown."""
+    rows = [row for entry in entries for row in entry.rows]
+    by_domain = group_events(with_details(connection, rows), lambda row: row.domain)
+    return [replace(entry, events=by_domain.get(entry.status.domain, ())) for entry in entries]
+
+
+def read_by_domain(
     connection: Connection, domains: Sequence[str], events: Sequence[Event], since: datetime
 ) -> Sequence[WatchedDomainNews]:
     """Group events by domain, most important first; then failing domains, then quiet ones."""
@@ -156,10 +181,6 @@ def _read_by_domain(
 
     merged_rows = merge(events, folds_changes=False)  # Offers are not nested beneath a launch.
     rows_by_domain = group_events(merged_rows, lambda row: row.domain)
-    rows_to_show: list[NewsRow] = []
-    for rows in rows_by_domain.values():
-        rows_to_show += rows[:_MAX_DOMAIN_EVENTS]
-    shown_by_domain = group_events(with_details(connection, rows_to_show), lambda row: row.domain)
 
     # Warn where a domain's ads are known only up to some day, so that later news may be missing.
     warning_by_domain = {}
@@ -187,7 +208,7 @@ def _read_by_domain(
         news.append(
             WatchedDomainNews(
                 status=replace(status, new=new_ads),
-                events=shown_by_domain.get(status.domain, ()),
+                rows=rows[:_MAX_DOMAIN_EVENTS],
                 more=sum(row.count for row in rows[_MAX_DOMAIN_EVENTS:]),
                 began=first_check_days.get(name),
                 warning=warning_text,

@@ -33,11 +33,14 @@ class Roles:
     rivals: Sequence[DomainName]
 
 
-def read_roles(connection: Connection, list_id: int) -> Roles:
-    """Return the clients and the rivals of a list."""
+def read_roles(
+    connection: Connection, list_id: int, *, start: int = 0, count: int | None = None
+) -> Roles:
+    """Return the clients and then the rivals of a list: all, or `count` from position `start`."""
     query = t"""
         SELECT domain, is_rival FROM list_domains WHERE list_id = {list_id}
         ORDER BY is_rival, domain
+        OFFSET {start} LIMIT {count}
     """
     rows = run_sql(connection, query).all()
     return Roles(

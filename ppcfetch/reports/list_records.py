@@ -11,11 +11,13 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection
 
+from ppcfetch.brand_alerts.mentions import Mention
 from ppcfetch.catalogue.extent import EXTENT_FIELDS
 from ppcfetch.days import archive_day
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.lists.choice import RowChoice, filter_and_sort
-from ppcfetch.lists.roles import read_roles
-from ppcfetch.lists.rows import ListedDomain, read_countries, read_list_rows
+from ppcfetch.lists.roles import Roles, read_roles
+from ppcfetch.lists.rows import ListedDomain, read_countries, read_list_rows, read_some_rows
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.reports.offer_coverage import OfferCoverage, read_offer_coverage
 from ppcfetch.reports.overview import compared_domains
@@ -23,6 +25,7 @@ from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.period_changes import PeriodChanges, read_found_mentions, read_period_changes
 from ppcfetch.reports.period_counts import PeriodCounts, read_period_counts
 from ppcfetch.reports.period_texts import read_main_offer_texts
+from ppcfetch.reports.report import MAX_COMPARED
 
 RECORD_COLUMNS = (
     "domain",
@@ -103,22 +106,79 @@ def read_list_records(
     """
     list_id = choice.list_id
     rows = filter_and_sort(connection, read_list_rows(connection, list_id, viewer).rows, choice)
-    domains = [row.domain for row in rows]
-    countries = read_countries(connection, rows)
-    takedowns = {event.domain.name: event.day for event in read_takedowns(connection, domains)}
     figures = _PeriodFigures()
     if period:
         roles = read_roles(connection, list_id)
         mentions = read_found_mentions(connection, list_id, period, viewer) if with_mentions else ()
-        figures = _PeriodFigures(
-            period=period,
-            counts=read_period_counts(connection, domains, period, is_over=is_over),
-            coverages=read_offer_coverage(connection, compared_domains(roles), period),
-            main_offers=read_main_offer_texts(connection, roles, period, viewer),
-            changes=read_period_changes(
-                connection, roles, period, viewer, is_over=is_over, mentions=mentions
-            ),
+        domains = [row.domain for row in rows]
+        figures = _read_figures(
+            connection, domains, roles, period, viewer=viewer, is_over=is_over, mentions=mentions
         )
+    return _build_records(connection, rows, figures)
+
+
+def read_page_of_records(
+    connection: Connection,
+    list_id: int,
+    viewer: int,
+    period: ReportPeriod,
+    *,
+    is_over: bool,
+    start: int,
+    count: int,
+) -> list[ListRecord]:
+    """Return `count` records from position `start`, by name and with clients before rivals.
+
+    They equal those of `read_list_records`, but the list's other domains are not read.
+    """
+    roles = read_roles(connection, list_id, start=start, count=count)
+    domains = [*roles.clients, *roles.rivals]
+    rows = read_some_rows(connection, list_id, viewer, [domain.name for domain in domains])
+    # Only the first domains of the whole list have offers and changes, on whichever page they are.
+    compared = domains[: max(0, MAX_COMPARED - start)]
+    clients = len(roles.clients)
+    compared_roles = Roles(clients=compared[:clients], rivals=compared[clients:])
+    mentions = read_found_mentions(connection, list_id, period, viewer)
+    figures = _read_figures(
+        connection,
+        domains,
+        compared_roles,
+        period,
+        viewer=viewer,
+        is_over=is_over,
+        mentions=mentions,
+    )
+    return list(_build_records(connection, rows, figures))
+
+
+def _read_figures(
+    connection: Connection,
+    domains: Sequence[DomainName],
+    roles: Roles,
+    period: ReportPeriod,
+    *,
+    viewer: int,
+    is_over: bool,
+    mentions: Sequence[Mention],
+) -> _PeriodFigures:
+    """Return the counts of `domains`, and the offers and changes of the first ones of `roles`."""
+    return _PeriodFigures(
+        period=period,
+        counts=read_period_counts(connection, domains, period, is_over=is_over),
+        coverages=read_offer_coverage(connection, compared_domains(roles), period),
+        main_offers=read_main_offer_texts(connection, roles, period, viewer),
+        changes=read_period_changes(
+            connection, roles, period, viewer, is_over=is_over, mentions=mentions
+        ),
+    )
+
+
+def _build_records(
+    connection: Connection, rows: Sequence[ListedDomain], figures: _PeriodFigures
+) -> Iterator[ListRecord]:
+    domains = [row.domain for row in rows]
+    countries = read_countries(connection, rows)
+    takedowns = {event.domain.name: event.day for event in read_takedowns(connection, domains)}
 
     def build_record(row: ListedDomain) -> ListRecord:
         name = row.domain.name

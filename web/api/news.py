@@ -128,7 +128,9 @@ class WatchedNews(Answer):
 
 def get_news(params: Since) -> WatchedNews:
     """Return what is new on the domains that you follow, the most important first."""
-    news_page = read_news(params)
+    selection, since = select_news(params)
+    read, user_id = services().catalogue.read, require_user().id
+    news_page = read(read_news_page, user_id, selection, since, also_since=params.since)
     summaries = []
     for entry in news_page.domains:
         if entry.events or entry.warning or entry.status.failing_since:
@@ -144,17 +146,18 @@ def get_news(params: Since) -> WatchedNews:
     )
 
 
-def read_news(params: Since) -> NewsPage:
-    """Read the current user's news. Raises: NotFound for a list that the user may not see."""
+def select_news(params: Since) -> tuple[NewsSelection, datetime]:
+    """Return which news the user asks for and when it starts, after waiting if it is costly.
+
+    Raises: NotFound for a list that the user may not see, TooManyRequests.
+    """
     user_id = require_user().id
-    catalogue = services().catalogue
     if params.list:
         open_list(params.list, user_id)
     else:
         wait_for_news(user_id)
-    since = catalogue.read(read_news_start, params.since)
-    selection = NewsSelection(_event_span(params, since), params.list, params.page)
-    return catalogue.read(read_news_page, user_id, selection, since, also_since=params.since)
+    since = services().catalogue.read(read_news_start, params.since)
+    return NewsSelection(_event_span(params, since), params.list, params.page), since
 
 
 def _event_span(params: Since, since: datetime) -> EventFilter:

@@ -9,11 +9,10 @@ from pydantic import Field
 from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.days import archive_day
 from ppcfetch.formatting import day, number, plural
-from ppcfetch.lists.choice import RowChoice, Sort
 from ppcfetch.lists.clients import read_first_clients
 from ppcfetch.lists.rows import ListedDomain
 from ppcfetch.news.queries.selection import read_tracking_began
-from ppcfetch.reports.list_records import ListRecord, read_list_records
+from ppcfetch.reports.list_records import ListRecord, read_page_of_records
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.period_changes import PeriodChanges
 from ppcfetch.reports.period_counts import PeriodCounts
@@ -99,10 +98,15 @@ def get_list(arguments: ListChoice) -> Answer:
     read, user_id = services().catalogue.read, require_user().id
     domain_list = open_list(arguments.list_id, user_id)
     period = _choose_period(arguments)
-    by_name = RowChoice(domain_list.id, sort=Sort.DOMAIN)
-    rows = list(read(read_list_records, by_name, user_id, period, is_over=is_over(period)))
-    rows.sort(key=lambda record: record.row.is_rival)
-    listed = rows[arguments.start :][:MAX_ITEMS]
+    listed = read(
+        read_page_of_records,
+        domain_list.id,
+        user_id,
+        period,
+        is_over=is_over(period),
+        start=min(arguments.start, domain_list.domains),  # A huge number would overflow in SQL.
+        count=MAX_ITEMS,
+    )
 
     listed_names = [record.row.domain.name for record in listed]
     news_causes = read_news_causes(listed_names, period.first, period.last)
@@ -115,19 +119,19 @@ def get_list(arguments: ListChoice) -> Answer:
         indented_lines = "".join(f"\n  {line}" for line in lines if line)
         items.append(f"- {row.domain.name} ({row.role}){indented_lines}")
 
-    domains = plural(len(rows), "{} domain", "{} domains")
+    domains = plural(domain_list.domains, "{} domain", "{} domains")
     lines = [
         f"The list {quote(domain_list.name)} from {day(period.first)} to {day(period.last)}.",
         f"It has {domains}. A change belongs to the period in which it was found.",
     ]
-    if len(rows) > MAX_COMPARED:
+    if domain_list.domains > MAX_COMPARED:
         lines.append(f"Only the first {MAX_COMPARED} domains have offers and changes here.")
     url_period: dict[str, Any] = {"from": period.first, "to": period.last}
     return Answer(
         lines=lines,
         items=items,
         start=arguments.start,
-        item_count=len(rows),
+        item_count=domain_list.domains,
         url=url_for("lists.show", list_id=domain_list.id, **url_period, _external=True),
     )
 

@@ -1,19 +1,26 @@
 """The tool `get_news`, which retells the news that the API gives for each followed domain."""
 
 from collections.abc import Sequence
-from datetime import date
+from dataclasses import dataclass
+from datetime import date, datetime
 
 from flask import url_for
 from pydantic import Field
+from sqlalchemy import Connection
 
-from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.formatting import day, number, plural
-from ppcfetch.inbox.watched import NewsPage, WatchedDomainNews
+from ppcfetch.inbox.followed import read_domains
+from ppcfetch.inbox.watched import (
+    WatchedDomainNews,
+    read_by_domain,
+    read_ranked_events,
+    with_event_details,
+)
 from ppcfetch.news.queries.history import first_day_of
 from ppcfetch.news.sentences.descriptions import describe
-from ppcfetch.watches.domain_status import describe_failing
-from web.api.news import Since, read_news
+from ppcfetch.watches.domain_status import describe_failing, read_now
+from web.api.news import Since, select_news
 from web.api.questions import Day, Question
 from web.assistants.answers import MAX_ITEMS, Answer, Start, quote
 from web.assistants.lists import ListId
@@ -24,6 +31,7 @@ from web.assistants.sentences import (
     describe_news,
     read_news_causes,
 )
+from web.http.visitor import require_user, services
 from web.inbox.summary import count_more, history_address
 
 _MAX_EVENTS = 5
@@ -41,76 +49,104 @@ class NewsChoice(Question):
     start: Start = 0
 
 
+@dataclass(frozen=True, slots=True)
+class _Scope:
+    """The time that an answer covers."""
+
+    since: datetime
+    now: datetime
+    news_causes: dict[str, str]
+    """By domain, why news of that time may be missing."""
+
+
 def get_news(arguments: NewsChoice) -> Answer:
     """What is new on all the domains that the user follows, or on those of one list.
 
     News includes launches, stops, changed prices and offers, and new advertisers. The most
     important comes first. Reading it here does not mark it as read.
     """
-    news = read_news(Since(since=arguments.since, list=arguments.list_id))
-    names = [entry.status.domain.name for entry in news.domains]
-    news_causes = read_news_causes(names, news.since.date(), date.max)
-    if arguments.domain:
-        return _answer_for_domain(
-            parse_target(arguments.domain), news, news_causes, arguments.start
-        )
+    read, user_id = services().catalogue.read, require_user().id
+    selection, since = select_news(Since(since=arguments.since, list=arguments.list_id))
+    names = read(read_domains, user_id, arguments.list_id)
+    scope = _Scope(since, read(read_now), read_news_causes(names, since.date(), date.max))
 
+    domain = None
+    if arguments.domain:
+        domain = parse_target(arguments.domain)
+        if domain.name not in names:
+            problem = (
+                f"{domain.name} is not among the followed domains. Call get_domain for its news."
+            )
+            return Answer(lines=[problem], url=history_address(domain))
+        names = [domain.name]
+
+    def read_answer(connection: Connection) -> Answer:
+        events = read_ranked_events(
+            connection, user_id, names, selection, also_since=arguments.since
+        )
+        entries = read_by_domain(connection, names, events, since)
+        if domain:
+            [entry] = with_event_details(connection, entries)
+            return _answer_for_domain(entry, scope, arguments.start)
+        return _answer_for_all(connection, entries, scope, arguments.start)
+
+    return read(read_answer)
+
+
+def _answer_for_all(
+    connection: Connection, entries: Sequence[WatchedDomainNews], scope: _Scope, start: int
+) -> Answer:
+    """Return the domains that have news or a warning, from position `start` on."""
     notable = []
     quiet_until = []
-    for entry in news.domains:
+    for entry in entries:
         known_until = entry.status.extent.known_until
-        is_uncertain = entry.status.domain.name in news_causes or entry.status.failing_since
-        began_late = describe_late_start(entry.began, news.since.date())
-        if entry.events or is_uncertain or began_late or known_until is None:
+        is_uncertain = entry.status.domain.name in scope.news_causes or entry.status.failing_since
+        began_late = describe_late_start(entry.began, scope.since.date())
+        if entry.rows or is_uncertain or began_late or known_until is None:
             notable.append(entry)
         else:
             quiet_until.append(known_until)
 
-    followed = plural(news.watched, "{} followed domain", "{} followed domains")
-    lines = [f"News since {day(news.since)} on {followed}."]
+    followed = plural(len(entries), "{} followed domain", "{} followed domains")
+    lines = [f"News since {day(scope.since)} on {followed}."]
     if quiet_until:
         lines.append(
             f"Not listed, because they have no news: {number(len(quiet_until))}. That covers what"
             f" Google had listed by {day(min(quiet_until))}."
         )
-    if news_causes:
-        lines.append(f"Listed with a warning that news may be missing: {number(len(news_causes))}.")
+    if scope.news_causes:
+        warned = number(len(scope.news_causes))
+        lines.append(f"Listed with a warning that news may be missing: {warned}.")
 
     items = []
-    for entry in notable[arguments.start :][:MAX_ITEMS]:
+    for entry in with_event_details(connection, notable[start:][:MAX_ITEMS]):
         entry_lines = _describe_events(entry) or ["No news is known."]
         if len(entry_lines) > _MAX_EVENTS:
             entry_lines[_MAX_EVENTS:] = ["Left out: smaller news. Call again with this domain."]
-        entry_lines += _describe_gaps(entry, news, news_causes)
+        entry_lines += _describe_gaps(entry, scope)
         indented_lines = "".join(f"\n  {line}" for line in entry_lines)
         items.append(f"- {_name_target(entry)}{indented_lines}")
     return Answer(
         lines=lines,
         items=items,
-        start=arguments.start,
+        start=start,
         item_count=len(notable),
         url=url_for("watch_list.show", _external=True),
     )
 
 
-def _answer_for_domain(
-    domain: DomainName, news: NewsPage, news_causes: dict[str, str], start: int
-) -> Answer:
+def _answer_for_domain(entry: WatchedDomainNews, scope: _Scope, start: int) -> Answer:
     """Return all the news of one domain."""
-    entries = [entry for entry in news.domains if entry.status.domain == domain]
-    if not entries:
-        problem = f"{domain.name} is not among the followed domains. Call get_domain for its news."
-        return Answer(lines=[problem], url=history_address(domain))
-
-    [entry] = entries
+    domain = entry.status.domain
     items = [f"- {line}" for line in _describe_events(entry)]
     if entry.more:
         items.append(f"Left out: {count_more(entry.more)}. See the site.")
     count = plural(len(entry.events), "{} entry is known", "{} entries are known")
     return Answer(
         lines=[
-            f"News since {day(news.since)} on {domain.name}: {count}.",
-            *_describe_gaps(entry, news, news_causes),
+            f"News since {day(scope.since)} on {domain.name}: {count}.",
+            *_describe_gaps(entry, scope),
         ],
         items=items[start:],
         start=start,
@@ -135,15 +171,13 @@ def _describe_events(entry: WatchedDomainNews) -> list[str]:
     ]
 
 
-def _describe_gaps(
-    entry: WatchedDomainNews, news: NewsPage, news_causes: dict[str, str]
-) -> Sequence[str]:
+def _describe_gaps(entry: WatchedDomainNews, scope: _Scope) -> Sequence[str]:
     """Say until which day a domain is known, and why its news may be missing."""
     status = entry.status
-    news_cause = news_causes.get(status.domain.name, "")
+    news_cause = scope.news_causes.get(status.domain.name, "")
     lines = [describe_limits(status.extent, news_cause)]
-    if late_start := describe_late_start(entry.began, news.since.date()):
+    if late_start := describe_late_start(entry.began, scope.since.date()):
         lines.append(late_start)
     if status.failing_since and not (news_cause or status.extent.is_partial):
-        lines.append(f"Warning: {describe_failing(status.failing_since, news.now)}.")
+        lines.append(f"Warning: {describe_failing(status.failing_since, scope.now)}.")
     return lines

@@ -2,11 +2,19 @@
 
 import pytest
 
+from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.inbox import watched
+from ppcfetch.lists.choice import RowChoice, Sort
+from ppcfetch.reports import list_records
 from ppcfetch.reports.offer_links import ListFile
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.report import MAX_COMPARED
 from tests.support.assistant import Assistant
+from tests.support.followed import store_followed
 from tests.support.long_lists import store_long_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, a_fetch, an_ad, token_in
+from web.assistants.answers import MAX_ITEMS
 from web.http.long_lists import MAX_SHORT_BODY_BYTES, MAX_SHORT_LIST
 from web.http.slots import Slots
 
@@ -174,3 +182,63 @@ def test_a_process_streams_two_downloads_at_once(site):
     assert [one.status_code for one in (first, second, third)] == [200, 200, 429]
     assert third.headers["Retry-After"] == "10"
     assert browser.get(evidence).status_code == 200
+
+
+def count_passed(monkeypatch, module, name):
+    """Record the length of the second argument, the domains or rows, in each call of a reader."""
+    counts, reader = [], getattr(module, name)
+
+    def counting(connection, items, *args, **kwargs):
+        counts.append(len(items))
+        return reader(connection, items, *args, **kwargs)
+
+    monkeypatch.setattr(module, name, counting)
+    return counts
+
+
+@pytest.mark.proof
+def test_a_page_of_a_list_has_the_same_records_and_reads_no_others(site, monkeypatch):
+    size = MAX_COMPARED + 2 * MAX_ITEMS
+    store_followed(site, size, ADA)
+    names = [DomainName(f"shop{size}x{number + 1}.example") for number in range(size)]
+    list_id = site.services.lists.create(ADA.id, "Long", names[-170:], names[:-170])
+    read, period = site.services.catalogue.read, ReportPeriod.until(archive_today())
+    whole = read(
+        list_records.read_list_records, RowChoice(list_id, sort=Sort.DOMAIN), ADA.id, period
+    )
+    records = sorted(whole, key=lambda record: record.row.is_rival)
+    assert any(record.changes for record in records[:MAX_ITEMS])
+
+    for start in (0, 160, MAX_COMPARED, size - 1, size):
+        page = read(
+            list_records.read_page_of_records,
+            *(list_id, ADA.id, period),
+            is_over=False,
+            start=start,
+            count=MAX_ITEMS,
+        )
+        assert page == records[start:][:MAX_ITEMS], start
+
+    rows = count_passed(monkeypatch, list_records, "read_countries")
+    counted = count_passed(monkeypatch, list_records, "read_period_counts")
+    compared = count_passed(monkeypatch, list_records, "read_offer_coverage")
+    assistant = Assistant.of(site, ADA)
+    assistant.ask("get_list", list_id=list_id, start=MAX_COMPARED - 1)
+    assert (rows, counted, compared) == ([MAX_ITEMS], [MAX_ITEMS], [1])
+    assert "There are only 300 items" in assistant.ask("get_list", list_id=list_id, start=10**30)
+
+
+@pytest.mark.proof
+def test_an_assistant_s_news_has_details_only_for_the_domains_that_it_may_show(site, monkeypatch):
+    store_followed(site, 300, ADA)  # Every third domain has up to three rows of news.
+    detailed = count_passed(monkeypatch, watched, "with_details")
+    statuses = count_passed(monkeypatch, watched, "read_domain_statuses")
+    assistant = Assistant.of(site, ADA)
+
+    assert "on 300 followed domains" in assistant.ask("get_news")
+    assert "New advertiser" in assistant.ask("get_news", domain="shop300x6.example")
+
+    [of_all, of_one] = detailed
+    assert of_all <= MAX_ITEMS * of_one
+    assert of_one <= 3
+    assert statuses == [300, 1]
