@@ -9,16 +9,14 @@ import pytest
 import structlog
 
 from ppcfetch.infrastructure.database.engine import make_engine
-from tests.bench.baseline import GUARDED_RELEASE, run_release, unpack_baseline
+from tests.bench.baseline import unpack_baseline
 from tests.bench.huge import load
 from tests.bench.kept import FOLDER, KeptDatabases
-from tests.bench.used_site import load_old_site, load_site, upgrade_site
+from tests.bench.used_site import load_site
 from tests.support.servers.chosen import (
     ChosenPostgres,
 )
 from tests.support.servers.embedded import Databases
-
-UPGRADE = "import sys; from tests.bench.used_site import upgrade_site; upgrade_site(sys.argv[1])"
 
 
 @pytest.fixture(autouse=True)
@@ -30,7 +28,7 @@ def _only_warnings():
 def _wanted(request):
     """Return the fixtures of large databases that the chosen benchmarks need."""
     used = {name for item in request.session.items for name in item.fixturenames}
-    return used & {"address", "used_site", "guarded_site", "tenth_of_site"}
+    return used & {"address", "used_site", "tenth_of_site"}
 
 
 @pytest.fixture(scope="session")
@@ -49,7 +47,7 @@ def postgres_server(request, server_folder):
 @pytest.fixture(scope="session")
 def guarded_source(tmp_path_factory):
     """Return the files of `GUARDED_RELEASE`."""
-    return unpack_baseline(tmp_path_factory.mktemp("guarded"), GUARDED_RELEASE)
+    return unpack_baseline(tmp_path_factory.mktemp("guarded"))
 
 
 @pytest.fixture(scope="session")
@@ -63,20 +61,16 @@ def kept(request, databases):
             print(f"\n{loaded}")
         kept.keep(name, url)
 
-    loaders = {"used_site": upgrade_site}
-    if "guarded_site" in missing:
-        source = request.getfixturevalue("guarded_source")
-        loaders["guarded_site"] = partial(run_release, source, "-c", UPGRADE)
-    with ThreadPoolExecutor(3) as beside:
+    loaders = {
+        "address": (databases.migrated, load),
+        "used_site": (databases.empty, load_site),
+        "tenth_of_site": (databases.empty, partial(load_site, markets=1)),
+    }
+    with ThreadPoolExecutor(len(loaders)) as beside:
         loads = []
-        if "address" in missing:
-            loads.append(beside.submit(fill, "address", databases.migrated(), load))
-        if sites := missing & loaders.keys():
-            load_old_site(old := databases.empty())
-            loads += [beside.submit(fill, one, databases.copy(old), loaders[one]) for one in sites]
-        if "tenth_of_site" in missing:
-            tenth = partial(load_site, markets=1)
-            loads.append(beside.submit(fill, "tenth_of_site", databases.empty(), tenth))
+        for name in sorted(missing):
+            create, loader = loaders[name]
+            loads.append(beside.submit(fill, name, create(), loader))
     for each in loads:
         each.result()
     return kept
@@ -98,19 +92,17 @@ def huge(databases, address):
     databases.drop(url)
 
 
-@pytest.fixture(scope="session")
-def used_site(kept):
-    """Return the database of a site after a year of use."""
-    return kept.copy("used_site")
+@pytest.fixture(scope="module")
+def used_site(kept, databases):
+    """Yield the database of a site after a year of use."""
+    url = kept.copy("used_site")
+    yield url
+    databases.drop(url)
 
 
-@pytest.fixture(scope="session")
-def tenth_of_site(kept):
-    """Return a database with the first of the used site's ten markets."""
-    return kept.copy("tenth_of_site")
-
-
-@pytest.fixture(scope="session")
-def guarded_site(kept, guarded_source):
-    """Return the files of `GUARDED_RELEASE`, and the used site as that release upgrades it."""
-    return guarded_source, kept.copy("guarded_site")
+@pytest.fixture(scope="module")
+def tenth_of_site(kept, databases):
+    """Yield a database with the first of the used site's ten markets."""
+    url = kept.copy("tenth_of_site")
+    yield url
+    databases.drop(url)

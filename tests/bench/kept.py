@@ -12,7 +12,6 @@ import psycopg
 from psycopg.sql import SQL, Identifier
 from sqlalchemy import make_url
 
-from tests.bench.baseline import GUARDED_RELEASE
 from tests.support.servers.embedded import libpq
 from tests.support.source import ROOT
 
@@ -31,7 +30,7 @@ class KeptDatabases:
 
     def __init__(self, databases):
         self._databases = databases
-        today = f"{datetime.now(UTC).date()} {GUARDED_RELEASE}".encode()
+        today = str(datetime.now(UTC).date()).encode()
         digest = sha256(today + b"".join(file.read_bytes() for file in _SOURCES)).hexdigest()
         self._prefix = f"kept_{digest[:12]}_"
 

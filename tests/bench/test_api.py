@@ -1,38 +1,30 @@
-"""What a list of 10,000 domains costs a script, against release 0.17.1.
+"""What a list of 10,000 domains costs a script, against the earlier release.
 
-Both releases serve the same database in turn, under gunicorn. The CPU time is that of the site and
-PostgreSQL together. Every checked domain has a year of daily counts in three formats, and each of
-the 200 domains whose offers are shown has 300 ads that were read.
+The figures are CPU times, as `request_cost` measures them. Every checked domain has a year of daily
+counts in three formats, and each of the 200 domains whose offers are shown has 300 read ads.
 """
 
-from collections import defaultdict
-from statistics import median
+from datetime import timedelta
 
-import httpx
 import pytest
 
 from ppcfetch.days import archive_today
 from ppcfetch.events.activity import COUNTING_RULES
 from ppcfetch.reports.report import MAX_COMPARED
-from tests.bench.baseline import unpack_baseline
-from tests.bench.test_browsing import cpu_seconds
-from tests.e2e.deployment import Deployment
+from tests.bench.request_cost import Request, open_releases, with_key, with_session
 from tests.support.long_lists import store_long_list
 from tests.support.site import ADA, open_test_site
-from tests.support.source import ROOT
 
-BASELINE = "e09aa1b5"
-SIZE, ROUNDS = 10_000, 5
-LIMIT = 1.15
-"""No slower, with a margin for noise."""
+SIZE, PAIRS = 10_000, 3
 
-PAGE, FILE, API = "/lists/1", "/lists/1/domains.csv", "/api/v1/lists/1"
-PAIRS = {
-    "the API without a period": (API, API),
-    "the API with a period, against the file": (FILE, f"{API}?to={archive_today()}"),
-    "the file": (FILE, FILE),
-    "the page": (PAGE, PAGE),
+# Each limit is a multiple of the earlier release's CPU time.
+LIMITS = {
+    "the API without a period": ("/api/v1/lists/1", 1.1),
+    "the API with a period": ("/api/v1/lists/1?to={today}", 1.1),
+    "the file": ("/lists/1/domains.csv", 1.1),
+    "the page": ("/lists/1", 1.1),
 }
+
 _COUNT = """
 INSERT INTO domain_activity
     (domain, fetch_id, running_ads, is_minimum, rules, checked_on, tracked_from, series)
@@ -62,8 +54,8 @@ INSERT INTO ad_content (domain, advertiser_id, creative_id, state) SELECT *, 're
 
 
 @pytest.fixture
-def clients(database_url, redis_url, tmp_path):
-    """Yield a client and the site's process ID for the baseline, and then for this checkout."""
+def credentials(database_url, redis_url):
+    """Store the list, and return the headers of its owner."""
     with open_test_site(database_url, redis_url) as site:
         site.clear()
         store_long_list(site, 1, SIZE, ADA)
@@ -72,37 +64,14 @@ def clients(database_url, redis_url, tmp_path):
         with site.engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
             connection.exec_driver_sql("VACUUM ANALYZE")
         key = site.services.keys.create(ADA.id, "bench", may_request=False)
-        session = site.signed_in().get_cookie("session").value
-    deployments, opened = [], []
-    options = {"headers": {"Authorization": f"Bearer {key}"}, "cookies": {"session": session}}
-    try:
-        for number, source in enumerate((unpack_baseline(tmp_path / "source", BASELINE), ROOT)):
-            (folder := tmp_path / str(number)).mkdir()
-            settings = {"PYTHONPATH": str(source), "PPCFETCH_SWEEP_SECONDS": ""}
-            deployments.append(deployment := Deployment(folder, database_url, redis_url, settings))
-            pid = deployment.start_site().popen.pid
-            client = httpx.Client(base_url=deployment.site, timeout=120, trust_env=False, **options)
-            opened.append((client, pid))
-        yield opened
-    finally:
-        for client, _pid in opened:
-            client.close()
-        for deployment in deployments:
-            deployment.stop()
+        session = site.services.sessions.begin(ADA.id, timedelta(days=1))
+    return with_key(key) | with_session(session)
 
 
-def test_a_list_of_10000_domains_against_the_earlier_release(clients, postgres_server):
-    spent = defaultdict(list)
-    for _round in range(1 + ROUNDS):
-        for name, paths in PAIRS.items():
-            for release, ((client, pid), path) in enumerate(zip(clients, paths, strict=True)):
-                before = cpu_seconds(pid) + cpu_seconds(postgres_server.pid)
-                assert client.get(path).status_code == 200, path
-                after = cpu_seconds(pid) + cpu_seconds(postgres_server.pid)
-                spent[name, release].append(after - before)
-    ratios = {}
-    for name in PAIRS:
-        earlier, now = (median(spent[name, release][1:]) for release in (0, 1))
-        ratios[name] = now / earlier
-        print(f"\napi, {name}: {ratios[name]:.2f} times ({now:.2f} against {earlier:.2f} CPU s)")
-    assert {name: ratio for name, ratio in ratios.items() if ratio > LIMIT} == {}
+def test_a_list_of_10000_domains(credentials, guarded_source, database_url, redis_url):
+    limits = []
+    for name, (path, limit) in LIMITS.items():
+        limits.append((name, Request(path.format(today=archive_today()), credentials), limit))
+
+    with open_releases(guarded_source, database_url, redis_url) as releases:
+        assert releases.over_limits("10,000 domains", limits, pairs=PAIRS, warm_ups=1) == {}

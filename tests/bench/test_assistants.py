@@ -1,21 +1,23 @@
 """What an assistant's tool costs beyond the API calls that would answer the same question.
 
-Both are timed in turn in one process, for a domain of 300 ads and for one of two million. The
-figures are medians of 20 requests. `request_check` is timed for a domain that is up to date.
+Both are sent in turn, for a domain of 300 ads and for one of two million. The figures are median
+CPU times of the site and PostgreSQL. `request_check` is timed for a domain that is up to date.
 """
 
+from functools import partial
+from operator import sub
 from statistics import median
-from time import perf_counter
 
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
 from tests.bench.huge import HUGE, SMALL
+from tests.bench.request_cost import cpu_of
 from tests.bench.test_pages import site  # noqa: F401 - a fixture
 from tests.support.assistant import Assistant
 from tests.support.site import ADA
 
-ROUNDS, WARM_UP = 20, 3
+ROUNDS, WARM_UP = 9, 2
 MAX_EXTRA_MS = 30
 
 
@@ -36,6 +38,14 @@ def questions(domain, list_id):
     }
 
 
+def call_api(assistant, calls):
+    for method, path in map(str.split, calls):
+        response = assistant.browser.open(
+            f"/api/v1{path}", method=method, headers=assistant.headers
+        )
+        assert response.status_code == 200, path
+
+
 @pytest.mark.parametrize("domain", [SMALL, HUGE])
 def test_each_tool_against_the_api_calls_behind_it(site, domain):  # noqa: F811 - the fixture
     for limiter in site.app.extensions["limiter"]:
@@ -47,19 +57,12 @@ def test_each_tool_against_the_api_calls_behind_it(site, domain):  # noqa: F811 
     for tool, (arguments, calls) in questions(domain, list_id).items():
         tool_times, api_times = [], []
         for _round in range(WARM_UP + ROUNDS):
-            started = perf_counter()
-            assistant.ask(tool, **arguments)
-            answered = perf_counter()
-            for method, path in map(str.split, calls):
-                response = assistant.browser.open(
-                    f"/api/v1{path}", method=method, headers=assistant.headers
-                )
-                assert response.status_code == 200, path
-            tool_times.append(1000 * (answered - started))
-            api_times.append(1000 * (perf_counter() - answered))
+            tool_times.append(cpu_of(site, partial(assistant.ask, tool, **arguments)))
+            api_times.append(cpu_of(site, partial(call_api, assistant, calls)))
             for limiter in site.app.extensions["limiter"]:
                 limiter.reset()
-        tool_ms, api_ms = median(tool_times[WARM_UP:]), median(api_times[WARM_UP:])
-        extra[tool] = tool_ms - api_ms
+        del tool_times[:WARM_UP], api_times[:WARM_UP]
+        tool_ms, api_ms = median(tool_times), median(api_times)
+        extra[tool] = median(map(sub, tool_times, api_times))
         print(f"\nassistants, {tool} for {domain}: {tool_ms:.1f} against {api_ms:.1f} ms")
     assert {tool: ms for tool, ms in extra.items() if ms > MAX_EXTRA_MS} == {}

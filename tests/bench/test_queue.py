@@ -1,7 +1,8 @@
 """How many jobs per second the whole lease protocol allows.
 
-The figures are medians of three rounds of 2,000 jobs. A start waits for the lease to reach the
-disk, so the ratios vary between machines.
+The figures are medians: of three rounds of 2,000 jobs against a bare loop, and of many short turns
+against the earlier release. A start waits for the lease to reach the disk, so the ratios vary
+between machines.
 """
 
 from collections.abc import Iterator
@@ -11,7 +12,7 @@ from time import monotonic_ns
 
 import pytest
 
-from tests.bench.baseline import GUARDED_RELEASE, MIN_SPEED, run_release, unpack_baseline
+from tests.bench.baseline import GUARDED_RELEASE
 from tests.bench.queue_rig import Empty, Queues, Raw, empty_workers, raw_loops
 from tests.support.servers.chosen import (
     ChosenPostgres,
@@ -22,8 +23,11 @@ from tests.support.waiting import wait_until
 
 SLOTS = 16
 JOBS = 2_000
-ROUNDS, ROUNDS_IN_TURN = 3, 15
+ROUNDS = 3
+TURNS, JOBS_PER_TURN = 30, 500
 MESSAGES = 150
+MIN_SPEED = 0.85
+"""The part of the earlier release's jobs a second that the queue must reach."""
 MIN_RATIO = 0.25
 MAX_START = 4
 """In multiples of a bare delivery and one committed row."""
@@ -47,20 +51,21 @@ def queues(servers) -> Iterator[Queues]:
         yield made
 
 
-def test_jobs_a_second_against_an_earlier_release(servers, tmp_path):
+def test_jobs_a_second_against_an_earlier_release(servers, guarded_source):
     databases, redis_url, folder = servers
-    source, url = unpack_baseline(tmp_path, GUARDED_RELEASE), databases.empty()
-    settings = {"PPCFETCH_DATABASE_URL": url, "PPCFETCH_REDIS_URL": redis_url}
-    run_release(source, "-m", "ppcfetch", "db", "upgrade", **settings)
+    earlier_redis, our_redis = (redis_url.replace("db=0", f"db={number}") for number in (1, 2))
     ratios = []
     with (
-        closing(Queues(url, redis_url.replace("db=0", "db=1"), folder, source)) as earlier,
-        closing(Queues(databases.migrated(), redis_url.replace("db=0", "db=2"), folder)) as ours,
+        closing(Queues(databases.migrated(), earlier_redis, folder, guarded_source)) as earlier,
+        closing(Queues(databases.migrated(), our_redis, folder)) as ours,
         empty_workers(earlier, 1, threads=SLOTS),
         empty_workers(ours, 1, threads=SLOTS),
     ):
-        for _ in range(1 + ROUNDS_IN_TURN):
-            ratios += [ours.drain(ours.add(JOBS)) / earlier.drain(earlier.add(JOBS))]
+        order = [earlier, ours]
+        for _ in range(1 + TURNS):
+            rates = {queues.source: queues.drain(queues.add(JOBS_PER_TURN)) for queues in order}
+            ratios.append(rates[ours.source] / rates[earlier.source])
+            order.reverse()
 
     ratio = median(ratios[1:])
     print(f"\nqueue: {ratio:.2f} times the jobs a second of {GUARDED_RELEASE}")

@@ -19,13 +19,15 @@ import structlog
 from sqlalchemy import Engine, Pool, event
 from werkzeug.exceptions import NotFound
 
-from tests.bench.used_site.addresses import SHOWS_MORE, WITHOUT_A_MATCH, addresses_on
+from tests.bench.request_cost import empty_caches
+from tests.bench.used_site.addresses import (
+    SHOWS_MORE,
+    WITHOUT_A_MATCH,
+    addresses_on,
+    credentials_for,
+)
 from tests.bench.used_site.market import DOMAINS, MARKET
-from tests.support.routes import METRICS
 from tests.support.site import open_test_site
-from web.domain_page.cache import PageCache
-from web.domain_page.polling import SharedProgress
-from web.http.visitor import API_PREFIX, cookie_name
 
 LIMIT, ROUNDS = 1.5, 15
 FEW = 100
@@ -51,16 +53,22 @@ WHERE domain <> ALL(:first_market) AND running_ads >= (
 
 
 @pytest.fixture(scope="module")
-def sites(databases, used_site, tenth_of_site, valkey_server):
-    """Return a tenth of the site, and a copy of all of it."""
-    tenth, whole, redis_url = tenth_of_site, databases.copy(used_site), valkey_server.url
+def sites(used_site, tenth_of_site, valkey_server):
+    """Return a tenth of the site, and all of it."""
     structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
-    with open_test_site(tenth, redis_url) as few, open_test_site(whole, redis_url) as many:
+    with (
+        open_test_site(tenth_of_site, valkey_server.url) as few,
+        open_test_site(used_site, valkey_server.url) as many,
+    ):
         for site in (few, many):
-            site.run(_LOGO)
-            site.run(_STYLE)
+            store_styles(site)
         yield few, many
-    databases.drop(whole)
+
+
+def store_styles(site):
+    """Store the logo and the style sheet that the addresses name."""
+    site.run(_LOGO)
+    site.run(_STYLE)
 
 
 @contextmanager
@@ -74,19 +82,11 @@ def listening(target, name, listener):
 
 def request(site, address, *, is_signed_in=False):
     """Send a request as a new browser to a process that remembers nothing; return the response."""
-    catalogue, browser, headers = site.services.catalogue, site.visitor(), {}
-    site.app.extensions["ppcfetch.pages"] = PageCache(catalogue)
-    site.app.extensions["ppcfetch.progress"] = SharedProgress(catalogue.state)
+    empty_caches(site)
     for limiter in site.app.extensions["limiter"]:
         limiter.reset()
-    if is_signed_in and address.startswith(API_PREFIX):
-        headers = {"Authorization": "Bearer ppcfetch_key-1"}
-    elif is_signed_in and address == METRICS.address:
-        headers = METRICS.headers
-    elif is_signed_in:
-        person = 2 if address.startswith("/ops") else 1
-        browser.set_cookie(cookie_name(https=False), f"session-{person}")
-    return browser.get(address, headers=headers)
+    headers = credentials_for(address) if is_signed_in else {}
+    return site.app.test_client(use_cookies=False).get(address, headers=headers)
 
 
 def report_statistics(connection, _record):

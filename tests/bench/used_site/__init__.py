@@ -1,7 +1,7 @@
 """A site after a year of use: 300 domains, 300,000 ads, 60,000 of them read, and 20 people.
 
-It is loaded at the schema of release 0.4.0, so that later releases can serve the same data, and
-then upgraded as an installation would be. The first of its ten markets alone is a tenth of it.
+It is loaded at the schema of release 0.4.0 and then upgraded as an installation would be, so the
+migrations and sweeps fill the later tables. The first of its ten markets alone is a tenth of it.
 
 Person n has list n, the session `session-n`, the API key `ppcfetch_key-n`, the report link
 `report-n` and the address personN@mail.example with `PASSWORD`. Person 2 is an operator.
@@ -88,13 +88,13 @@ ANALYZE phrases, ad_versions, offer_ads, offer_runs
 """
 
 
-def load_site(url, markets=MARKETS, now=None):
+def load_site(url, markets=MARKETS):
     """Fill an empty database, and bring it to the newest schema."""
-    load_old_site(url, markets, now)
-    upgrade_site(url)
+    _load_old_site(url, markets)
+    _upgrade_site(url)
 
 
-def load_old_site(url, markets=MARKETS, now=None):
+def _load_old_site(url, markets):
     """Fill an empty database, and leave it at `SCHEMA`."""
     with _MIGRATING:
         upgrade(url, to=SCHEMA)
@@ -107,7 +107,7 @@ def load_old_site(url, markets=MARKETS, now=None):
     }
     with _connect(url) as connection:
         connection.execute("SET session_replication_role = replica")  # no triggers
-        for table, rows in invent_markets(markets, now or datetime.now(UTC)).items():
+        for table, rows in invent_markets(markets, datetime.now(UTC)).items():
             _copy(connection, table, rows)
         connection.execute("ANALYZE")
         checked = [reseller_of(market, 0) for market in range(markets)]
@@ -121,8 +121,8 @@ def load_old_site(url, markets=MARKETS, now=None):
         connection.execute("VACUUM ANALYZE")
 
 
-def upgrade_site(url):
-    """Migrate what `load_old_site` has loaded, and do what sweeps do after an upgrade."""
+def _upgrade_site(url):
+    """Migrate what `_load_old_site` has loaded, and do what sweeps do after an upgrade."""
     with _MIGRATING:
         upgrade(url)
     engine = create_engine(url, connect_args={"options": "-c jit=off"})

@@ -4,10 +4,12 @@ from datetime import timedelta
 from urllib.parse import quote_plus
 
 from ppcfetch.days import archive_today
+from tests.bench.request_cost import with_key, with_session
 from tests.bench.used_site import ADVERTISER_CHECK
 from tests.bench.used_site.market import DOMAINS, MARKETPLACE, check_of, owner_of, reseller_of
 from tests.support import routes
 from tests.support.site import ADVERTISER, DOMAIN, an_ad
+from web.http.visitor import API_PREFIX
 
 WITHOUT_A_MATCH = ("zebrafish", "waterproofing", "quokka nebula xylophone", "jakets")
 """The last gets a spelling suggestion."""
@@ -67,6 +69,17 @@ def addresses_on(site):
     variants += (hits | {an_ad(1).creative_id: f"CR{7:020}"},)
     found = [_replaced(example, names) for example in examples for names in variants]
     return list(dict.fromkeys([*found, *_with_choices(), *_searches(rare), *_of_operators()]))
+
+
+def credentials_for(address):
+    """Return the headers of somebody who may open an address."""
+    if address.startswith(API_PREFIX):
+        return with_key("ppcfetch_key-1")
+    if address == routes.METRICS.address:
+        return dict(routes.METRICS.headers)
+    if address.startswith("/ops"):
+        return with_session("session-2")
+    return with_session("session-1")
 
 
 def _replaced(address, names):

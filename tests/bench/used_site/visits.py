@@ -37,7 +37,7 @@ def read_ads(url):
 
 
 def choose_pages(person, ads, count, seed):
-    """Yield the kind and the address of pages of a person's market, mostly of its large domains."""
+    """Yield the addresses of pages of a person's market, mostly of its large domains."""
     random, first = Random(f"{person} {seed}"), (person - 1) // 2 * MARKET
     for kind in random.choices(list(_SHARES), list(_SHARES.values()), k=count):
         number = first + int(MARKET * random.random() ** 2)
@@ -50,4 +50,4 @@ def choose_pages(person, ads, count, seed):
             "client": DOMAINS[first],
             "guarded": DOMAINS[first + 12],
         }
-        yield kind, kind.format(**named)
+        yield kind.format(**named)
