@@ -7,7 +7,7 @@ An *event* is one change in a domain's ads, such as a price cut. News events hav
 serial number); events that were backfilled from a domain's past have none.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime, timedelta
 
@@ -49,7 +49,7 @@ class WatchedDomainNews:
     warning: str = ""
     """The sentence that says why the domain's latest days are unknown, if that needs saying."""
     events: Sequence[DetailedRow] = ()
-    """The `rows` with their details. It is empty until `with_event_details` has loaded them."""
+    """The `rows` with their details. It is empty for a domain that is not going to be shown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +88,7 @@ def read_news_page(
     """
     span = selection.span
     domains = read_domains(connection, user_id, selection.list_id)
-    events = read_ranked_events(connection, user_id, domains, selection, also_since=also_since)
+    events = _read_ranked_events(connection, user_id, domains, selection, also_since=also_since)
 
     baseline = since
     if span.after is not None and span.known_after is None:
@@ -102,19 +102,38 @@ def read_news_page(
         position = min(position, span.until)
     page_end = selection.page * _PAGE_SIZE
     page_events = events[page_end - _PAGE_SIZE : page_end]
-    by_domain = read_by_domain(connection, domains, events, baseline)
+    by_domain = _read_by_domain(connection, domains, events, baseline)
     return NewsPage(
         now=read_now(connection),
         since=baseline,
         position=position,
-        domains=with_event_details(connection, by_domain),
+        domains=_with_event_details(connection, by_domain),
         events=with_details(connection, page_events),
         count=len(events),
         has_more=len(events) > page_end,
     )
 
 
-def read_ranked_events(
+def read_domain_news(
+    connection: Connection,
+    user_id: int,
+    domains: Sequence[str],
+    selection: NewsSelection,
+    *,
+    since: datetime,
+    also_since: date | None,
+    choose: Callable[[Sequence[WatchedDomainNews]], Sequence[WatchedDomainNews]],
+) -> tuple[Sequence[WatchedDomainNews], Sequence[WatchedDomainNews]]:
+    """Return an entry for each domain without `events`, and with them the entries to show.
+
+    `choose` gets all entries, in the order of `NewsPage.domains`, and returns those to show.
+    """
+    events = _read_ranked_events(connection, user_id, domains, selection, also_since=also_since)
+    entries = _read_by_domain(connection, domains, events, since)
+    return entries, _with_event_details(connection, choose(entries))
+
+
+def _read_ranked_events(
     connection: Connection,
     user_id: int,
     domains: Sequence[str],
@@ -163,16 +182,16 @@ def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Se
     return with_roles(connection, user_id, [*events, *brand_events])
 
 
-def with_event_details(
+def _with_event_details(
     connection: Connection, entries: Sequence[WatchedDomainNews]
 ) -> Sequence[WatchedDomainNews]:
-    """Return the entries with their `events`. This is costly, so pass only those that are shown."""
+    """Return the entries with their `events`."""
     rows = [row for entry in entries for row in entry.rows]
     by_domain = group_events(with_details(connection, rows), lambda row: row.domain)
     return [replace(entry, events=by_domain.get(entry.status.domain, ())) for entry in entries]
 
 
-def read_by_domain(
+def _read_by_domain(
     connection: Connection, domains: Sequence[str], events: Sequence[Event], since: datetime
 ) -> Sequence[WatchedDomainNews]:
     """Group events by domain, most important first; then failing domains, then quiet ones."""

@@ -6,17 +6,11 @@ from datetime import date, datetime
 
 from flask import url_for
 from pydantic import Field
-from sqlalchemy import Connection
 
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.formatting import day, number, plural
 from ppcfetch.inbox.followed import read_domains
-from ppcfetch.inbox.watched import (
-    WatchedDomainNews,
-    read_by_domain,
-    read_ranked_events,
-    with_event_details,
-)
+from ppcfetch.inbox.watched import WatchedDomainNews, read_domain_news
 from ppcfetch.news.queries.history import first_day_of
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.watches.domain_status import describe_failing, read_now
@@ -80,32 +74,45 @@ def get_news(arguments: NewsChoice) -> Answer:
             return Answer(lines=[problem], url=history_address(domain))
         names = [domain.name]
 
-    def read_answer(connection: Connection) -> Answer:
-        events = read_ranked_events(
-            connection, user_id, names, selection, also_since=arguments.since
-        )
-        entries = read_by_domain(connection, names, events, since)
+    def choose_shown(entries: Sequence[WatchedDomainNews]) -> Sequence[WatchedDomainNews]:
         if domain:
-            [entry] = with_event_details(connection, entries)
-            return _answer_for_domain(entry, scope, arguments.start)
-        return _answer_for_all(connection, entries, scope, arguments.start)
+            return entries
+        notable = [entry for entry in entries if _quiet_until(entry, scope) is None]
+        return notable[arguments.start :][:MAX_ITEMS]
 
-    return read(read_answer)
+    entries, shown = read(
+        read_domain_news,
+        user_id,
+        names,
+        selection,
+        since=since,
+        also_since=arguments.since,
+        choose=choose_shown,
+    )
+    if domain:
+        return _answer_for_domain(shown[0], scope, arguments.start)
+    return _answer_for_all(entries, shown, scope, arguments.start)
+
+
+def _quiet_until(entry: WatchedDomainNews, scope: _Scope) -> date | None:
+    """Return until which day a domain has no news, or None if it has news or needs a warning."""
+    is_uncertain = entry.status.domain.name in scope.news_causes or entry.status.failing_since
+    began_late = describe_late_start(entry.began, scope.since.date())
+    if entry.rows or is_uncertain or began_late:
+        return None
+    return entry.status.extent.known_until
 
 
 def _answer_for_all(
-    connection: Connection, entries: Sequence[WatchedDomainNews], scope: _Scope, start: int
+    entries: Sequence[WatchedDomainNews],
+    shown: Sequence[WatchedDomainNews],
+    scope: _Scope,
+    start: int,
 ) -> Answer:
-    """Return the domains that have news or a warning, from position `start` on."""
-    notable = []
+    """List the `shown` domains, which begin at position `start`, and count the quiet ones."""
     quiet_until = []
     for entry in entries:
-        known_until = entry.status.extent.known_until
-        is_uncertain = entry.status.domain.name in scope.news_causes or entry.status.failing_since
-        began_late = describe_late_start(entry.began, scope.since.date())
-        if entry.rows or is_uncertain or began_late or known_until is None:
-            notable.append(entry)
-        else:
+        if known_until := _quiet_until(entry, scope):
             quiet_until.append(known_until)
 
     followed = plural(len(entries), "{} followed domain", "{} followed domains")
@@ -120,7 +127,7 @@ def _answer_for_all(
         lines.append(f"Listed with a warning that news may be missing: {warned}.")
 
     items = []
-    for entry in with_event_details(connection, notable[start:][:MAX_ITEMS]):
+    for entry in shown:
         entry_lines = _describe_events(entry) or ["No news is known."]
         if len(entry_lines) > _MAX_EVENTS:
             entry_lines[_MAX_EVENTS:] = ["Left out: smaller news. Call again with this domain."]
@@ -131,7 +138,7 @@ def _answer_for_all(
         lines=lines,
         items=items,
         start=start,
-        item_count=len(notable),
+        item_count=len(entries) - len(quiet_until),
         url=url_for("watch_list.show", _external=True),
     )
 
