@@ -20,13 +20,11 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.queries.details import with_details
-from ppcfetch.news.queries.event_filter import EventFilter
-from ppcfetch.news.queries.selection import read_events
+from ppcfetch.news.queries.selection import read_all_volume_changes
 from ppcfetch.news.sentences.volume_changes import filters_for_volume_change
 
 _SAMPLE_SIZE = 4
@@ -79,7 +77,7 @@ class ChartSampler:
 
 
 def _read_samples(connection: Connection, domain: DomainName) -> Iterator[AdKey]:
-    events = read_events(connection, [domain], EventFilter(), kinds=VOLUME_CHANGE_KINDS)
+    events = read_all_volume_changes(connection, [domain], viewer=None)
     for event in with_details(connection, events, ads=0):
         if event.volume_change:
             marker_query = _marker_query(event, event.volume_change)

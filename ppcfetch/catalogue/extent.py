@@ -354,7 +354,7 @@ def read_extents(
         {JOIN_COUNT_SQL}
         WHERE domain = ANY(CAST({names} AS text[]))
     """
-    rows = run_sql(connection, select_extents).all()
+    rows = run_sql(connection, select_extents, plan_once=True).all()
     extents = extents_of(connection, rows)
     return {target: extents.get(target.name, Extent()) for target in targets}
 

@@ -19,4 +19,4 @@ def read_first_clients(
         ) AS clients
         FROM unnest(CAST({list(list_ids)} AS bigint[])) AS requested (list_id)
     """
-    return {row.list_id: row.clients for row in run_sql(connection, select_clients)}
+    return {row.list_id: row.clients for row in run_sql(connection, select_clients, plan_once=True)}

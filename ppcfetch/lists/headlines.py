@@ -25,7 +25,7 @@ from ppcfetch.news.queries.history import (
     headline_among,
     read_entries,
 )
-from ppcfetch.news.queries.selection import REPORTED_KINDS, read_events
+from ppcfetch.news.queries.selection import REPORTED_KINDS, read_all_volume_changes, read_events
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.news.sentences.descriptions import with_period
 from ppcfetch.news_kinds import Kind
@@ -79,8 +79,8 @@ def _read_candidates(
         with_routine_ads=False,
     )
     # Volume changes, such as launches and stops.
-    volume_filter = EventFilter(first_day=earliest - ACTIVE_PERIOD)
-    events += read_events(connection, checked_on, volume_filter, viewer, kinds=VOLUME_CHANGE_KINDS)
+    volume_changes = read_all_volume_changes(connection, checked_on, viewer)
+    events += [event for event in volume_changes if event.day >= earliest - ACTIVE_PERIOD]
     # Copy changes, such as a price cut. The result includes the `extra_events`.
     first_days = {
         domain: day - MAX_HEADLINE_AGE + timedelta(days=1) for domain, day in checked_on.items()
@@ -102,4 +102,4 @@ def read_taken_down(connection: Connection, list_id: int) -> Sequence[DomainName
         SELECT domain FROM takedowns JOIN list_domains USING (domain)
         WHERE list_id = {list_id} ORDER BY day DESC, domain
     """
-    return [DomainName(name) for name in run_sql(connection, query).scalars()]
+    return [DomainName(name) for name in run_sql(connection, query, plan_once=True).scalars()]

@@ -42,7 +42,7 @@ def read_roles(
         ORDER BY is_rival, domain
         OFFSET {start} LIMIT {count}
     """
-    rows = run_sql(connection, query).all()
+    rows = run_sql(connection, query, plan_once=True).all()
     return Roles(
         clients=[DomainName(row.domain) for row in rows if not row.is_rival],
         rivals=[DomainName(row.domain) for row in rows if row.is_rival],

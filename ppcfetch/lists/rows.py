@@ -208,7 +208,7 @@ def read_some_rows(
 ) -> Sequence[ListedDomain]:
     """Like `read_list_rows`, but only for the given domains and in their order."""
     query = t"{_rows_sql(list_id)} AND listed.domain = ANY(CAST({domains} AS text[]))"
-    by_name = {row.domain: row for row in run_sql(connection, query)}
+    by_name = {row.domain: row for row in run_sql(connection, query, plan_once=True)}
     return _build_rows(connection, [by_name[name] for name in domains], viewer)
 
 
@@ -280,7 +280,7 @@ def _read_verdicts(
         ORDER BY domain, advertiser.ads DESC, advertiser_id
     """
     verdicts: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in domains}
-    for row in as_named_tuples(run_sql(connection, reviewed_advertisers).all()):
+    for row in as_named_tuples(run_sql(connection, reviewed_advertisers, plan_once=True).all()):
         verdicts[row.domain][row.advertiser_id] = row
     return verdicts
 
@@ -365,7 +365,7 @@ def read_countries(
             CROSS JOIN unnest(country_sets.countries) AS country
             GROUP BY given.domain
         """
-        countries.update(dict(run_sql(connection, query).all()))
+        countries.update(dict(run_sql(connection, query, plan_once=True).all()))
     return countries
 
 

@@ -114,8 +114,6 @@ def read_table(
     count: int = LIST_PAGE_SIZE,
 ) -> ListTable:
     """Return a page of `count` rows. `window` is the age at which a domain's check is outdated."""
-    # For a long list Postgres would JIT-compile the query, which takes far longer than running it.
-    run_sql(connection, t"SET LOCAL jit = off")
     start = (choice.page - 1) * count
 
     if choice.sort in _SORT_COLUMNS and not choice.text:

@@ -3,14 +3,13 @@
 An ad is active on a day if it was shown within the 30 days up to that day.
 """
 
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date
 
 from sqlalchemy import Connection
 
 from ppcfetch.catalogue.figures import AsOf
-from ppcfetch.days import ACTIVE_PERIOD, archive_day
+from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.queries.takedowns import read_removal_days
@@ -30,42 +29,29 @@ def count_active_ads(
         FROM domains
         WHERE domain = ANY(CAST({names} AS text[])) AND checked_at >= {period.start}
     """
-    rows = run_sql(connection, select_checked_domains)
+    rows = run_sql(connection, select_checked_domains, plan_once=True)
     last_days = {row.domain: min(archive_day(row.checked_at), period.last) for row in rows}
 
-    checked_names = list(last_days)
-    select_daily_counts = t"""
-        SELECT requested.domain, counted.*
-        FROM unnest(CAST({checked_names} AS text[])) AS requested (domain)
-        CROSS JOIN LATERAL (
-            SELECT day, CAST(sum(started) AS bigint) AS started, CAST(sum(ended) AS bigint) AS ended
+    removal_days = read_removal_days(connection, last_days)
+    cutoffs = []
+    for name, day in last_days.items():
+        removed_on = removal_days.get(name, date.max)
+        cutoffs.append(AsOf(day, day, removed_on if removed_on <= day else None).active_cutoff)
+
+    # Count like `recent_counts_sql`: ads last shown after the cutoff, minus ads begun afterwards.
+    select_counts = t"""
+        SELECT domain, (
+            SELECT coalesce(sum(ended - CASE WHEN day > last_day THEN started ELSE 0 END), 0)
             FROM ad_days
             WHERE domain = requested.domain
                 AND advertiser_id = ''  -- The totals of all advertisers.
-                AND day > {period.first - ACTIVE_PERIOD}
-            GROUP BY day
-        ) counted
+                AND day > cutoff
+        ) AS active
+        FROM unnest(
+            CAST({list(last_days)} AS text[]),
+            CAST({list(last_days.values())} AS date[]),
+            CAST({cutoffs} AS date[])
+        ) AS requested (domain, last_day, cutoff)
     """
-    daily_counts = defaultdict(list)
-    for domain, day, started, ended in run_sql(connection, select_daily_counts):
-        daily_counts[domain].append((day, started, ended))
-    removal_days = read_removal_days(connection, last_days)
-    return {
-        DomainName(name): _active_on(last, daily_counts[name], removal_days.get(name, date.max))
-        for name, last in last_days.items()
-    }
-
-
-def _active_on(day: date, days: Sequence[tuple[date, int, int]], taken_down: date) -> int:
-    """Count like `recent_counts_sql`: ads last shown after the cutoff, minus ads begun after `day`.
-
-    Each entry of `days` is (date, ads first shown, ads last shown).
-    """
-    cutoff = AsOf(day, day, taken_down if taken_down <= day else None).active_cutoff
-    active = 0
-    for when, started, ended in days:
-        if when > cutoff:
-            active += ended
-        if when > day:
-            active -= started
-    return active
+    rows = run_sql(connection, select_counts, plan_once=True)
+    return {DomainName(row.domain): int(row.active) for row in rows}

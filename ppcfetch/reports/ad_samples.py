@@ -53,7 +53,7 @@ def read_newest(
             CROSS JOIN LATERAL (
                 SELECT domain, advertiser_id, creative_id, first_shown, last_shown FROM ads
                 WHERE domain = requested.domain AND format = wanted.format AND first_shown < {end}
-                ORDER BY first_shown DESC NULLS LAST LIMIT {_SAMPLE_SIZE}
+                ORDER BY first_shown DESC NULLS LAST LIMIT {_SAMPLE_SIZE:literal}
             ) newest
             WHERE last_shown >= {period.start}
         ), distinct_ads AS (
@@ -64,15 +64,15 @@ def read_newest(
         FROM distinct_ads
         ORDER BY first_shown DESC, creative_id
     """
-    return [SampledAd(*row) for row in run_sql(connection, select_newest).all()]
+    return [SampledAd(*row) for row in run_sql(connection, select_newest, plan_once=True).all()]
 
 
 def read_longest_running(
-    connection: Connection, domains: Sequence[str], period: ReportPeriod
+    connection: Connection, domains: Sequence[str], period: ReportPeriod, per_advertiser: int
 ) -> list[SampledAd]:
-    """Return a sample of the ads that ran in a period, the longest-running first.
+    """Return at least each advertiser's few longest-running ads of a period, the longest first.
 
-    No index covers an ad's duration. So the sample is the oldest ads that ran in the period, topped
+    No index covers an ad's duration. So they come from a sample: the period's oldest ads, topped
     up with the most recently shown, in case the oldest have ended. An ad can be in both parts.
     """
     formats = sorted(FORMAT_CODES.values())
@@ -98,29 +98,37 @@ def read_longest_running(
         FROM ads
         WHERE domain = requested.domain AND format = wanted.format AND last_shown >= {period.start}
         ORDER BY last_shown DESC NULLS LAST
-        LIMIT {_SAMPLE_SIZE}
+        LIMIT {_SAMPLE_SIZE:literal}
     """
     has_content = t"""EXISTS (
         SELECT FROM ad_content
-        WHERE domain = requested.domain
+        WHERE domain = sample.domain
             AND advertiser_id = sample.advertiser_id
             AND creative_id = sample.creative_id
             AND num_nonnulls(headline, wording, picture) > 0
         OFFSET 0  -- Makes the planner look up each ad by its key.
     )"""
     days_run = t"date_part('day', least(last_shown, {end}) - first_shown)"
-    select_longest_running = t"""
-        SELECT requested.domain, advertiser_id, creative_id, {has_content} AS has_content,
-            is_among_oldest
+    select_sample = t"""
+        SELECT requested.domain, advertiser_id, creative_id, is_among_oldest, days_run,
+            rank() OVER (PARTITION BY requested.domain, advertiser_id ORDER BY days_run DESC)
         FROM unnest(CAST({domains} AS text[])) AS requested (domain)
         LEFT JOIN domains USING (domain)
         CROSS JOIN unnest(CAST({formats} AS smallint[])) AS wanted (format)
         CROSS JOIN LATERAL (
-            SELECT * FROM (({select_oldest}) UNION ALL ({select_recently_shown})) both_parts
+            SELECT *, {days_run} AS days_run
+            FROM (({select_oldest}) UNION ALL ({select_recently_shown})) both_parts
             WHERE first_shown < {end} AND last_shown >= {period.start}
             -- PostgreSQL reads the parts in order, so the oldest fill the sample first.
-            LIMIT {_SAMPLE_SIZE}
-        ) sample
-        ORDER BY {days_run} DESC, has_content DESC, is_among_oldest DESC, creative_id
+            LIMIT {_SAMPLE_SIZE:literal}
+        ) of_format
     """
-    return [SampledAd(*row) for row in run_sql(connection, select_longest_running).all()]
+    select_longest_running = t"""
+        SELECT domain, advertiser_id, creative_id, {has_content} AS has_content, is_among_oldest
+        FROM ({select_sample}) sample
+        WHERE rank <= {2 * per_advertiser:literal}  -- An ad can be in the sample twice.
+        ORDER BY days_run DESC, has_content DESC, is_among_oldest DESC, creative_id
+    """
+    return [
+        SampledAd(*row) for row in run_sql(connection, select_longest_running, plan_once=True).all()
+    ]

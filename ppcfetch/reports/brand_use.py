@@ -130,7 +130,7 @@ def _read_marked_as_other(connection: Connection, options: ReportOptions) -> set
     select_advertisers = t"""
         SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = {options.client.name}
     """
-    return set(run_sql(connection, select_advertisers).scalars())
+    return set(run_sql(connection, select_advertisers, plan_once=True).scalars())
 
 
 def _read_verdicts(
@@ -199,7 +199,7 @@ def _read_findings(connection: Connection, options: ReportOptions) -> dict[str, 
         ORDER BY ad_summary.ads, review = 'other'  -- The strongest evidence comes last.
     """
     findings = {}
-    for row in run_sql(connection, select_findings):
+    for row in run_sql(connection, select_findings, plan_once=True):
         if row.example:
             word, quote = row.example
         else:

@@ -47,7 +47,7 @@ def read_candidates(
     """
     newest = read_newest(connection, domains, period)
     if for_report:
-        longest = read_longest_running(connection, domains, period)
+        longest = read_longest_running(connection, domains, period, _MAX_LONGEST)
     else:  # Other pages show no longest-running ad, and no ad without content.
         newest, longest = [ad for ad in newest if ad.has_content], []
 

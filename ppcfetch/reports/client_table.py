@@ -63,10 +63,13 @@ def read_client_table(
     names = _read_names(connection, options, domains)
     counts = read_period_counts(connection, domains, period, is_over=is_over)
     offers = read_main_offer_texts(connection, roles, period, author)
-    changes = read_changes_for_client(connection, roles, hidden, names, is_over=is_over)
-    coverages = read_offer_coverage(connection, compared_domains(roles), period)
+    known_days = read_known_days(connection, names, period.first, period.last)
+    changes = read_changes_for_client(
+        connection, roles, hidden, names, is_over=is_over, known_days=known_days
+    )
+    coverages = read_offer_coverage(connection, compared_domains(roles), period, known_days)
     warnings = {}
-    for warning in read_known_days(connection, names, period.first, period.last).warnings:
+    for warning in known_days.warnings:
         for name in warning.domains:
             warnings[name] = warning.describe(name, names[name])
 

@@ -268,8 +268,9 @@ def build_shops(
     The shops say how far `known_in` is known, which is by default the `period` of their offers.
     """
     names = read_brand_names(connection, domains)
-    knowledge = read_period_knowledge(connection, domains, known_in or period)
-    tracked_since = read_tracking_began(connection, [domain.name for domain in domains])
+    domain_names = [domain.name for domain in domains]
+    knowledge = read_period_knowledge(connection, domain_names, known_in or period)
+    tracked_since = read_tracking_began(connection, domain_names)
     offers_by_topic = {(offer.domain.name, offer.topic): offer for offer in offers}
     rows_by_domain = defaultdict(list)
     for row in rows:

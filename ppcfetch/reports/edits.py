@@ -149,7 +149,7 @@ def redact_texts(connection: Connection, list_id: int, typed: Collection[str]) -
         ) names_to_hide
         WHERE pattern IS NOT NULL
     """
-    for row in run_sql(connection, query):
+    for row in run_sql(connection, query, plan_once=True):
         redacted[row.original] = row.redacted
     return redacted
 

@@ -25,14 +25,12 @@ from ppcfetch.catalogue.extent import Extent, read_extents
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import Roles
 from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.grouping.ranking import group_events, is_minor
 from ppcfetch.news.queries.details import read_ads_by_key, with_details
-from ppcfetch.news.queries.event_filter import EventFilter
-from ppcfetch.news.queries.selection import read_events
+from ppcfetch.news.queries.selection import read_all_volume_changes
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.reports.card_candidates import read_candidates
 from ppcfetch.reports.cards import add_longest_running, choose_cards, has_visible_content
@@ -103,7 +101,7 @@ class Facts:
 
 
 @dataclass(frozen=True, slots=True)
-class _FactsPage:
+class FactsPage:
     """One page of a list's domains: clients first, then the rivals with the most running ads."""
 
     domains: Sequence[DomainName]
@@ -122,7 +120,7 @@ def read_facts_page(
     *,
     page: int,
     is_over: bool = False,
-) -> _FactsPage:
+) -> FactsPage:
     """Return one page of a list's facts. A page number out of range is clamped."""
     all_domains = [*roles.clients, *roles.rivals]
     if is_over:
@@ -140,7 +138,7 @@ def read_facts_page(
     if is_short_period(period.first, period.last):
         facts = {domain: replace(facts[domain], is_compared_with_start=True) for domain in facts}
     facts = with_newest_ads(connection, facts, domains, viewer, clients=roles.clients)
-    return _FactsPage(domains, facts, page, pages, max(ad_counts.values(), default=0))
+    return FactsPage(domains, facts, page, pages, max(ad_counts.values(), default=0))
 
 
 def _read_running_ad_counts(
@@ -151,7 +149,9 @@ def _read_running_ad_counts(
     select_counts = t"""
         SELECT domain, running_ads FROM domain_activity WHERE domain = ANY(CAST({names} AS text[]))
     """
-    return {row.domain: row.running_ads for row in run_sql(connection, select_counts)}
+    return {
+        row.domain: row.running_ads for row in run_sql(connection, select_counts, plan_once=True)
+    }
 
 
 def _read_past_ad_counts(
@@ -221,9 +221,9 @@ def read_chart_events(
     connection: Connection, domains: Sequence[DomainName], last: date, viewer: int | None
 ) -> Sequence[DetailedRow]:
     """Return the major volume changes in the year up to `last`, which charts show as markers."""
-    span = EventFilter(first_day=last - timedelta(days=HORIZON), last_day=last)
-    events = read_events(connection, domains, span, viewer, kinds=VOLUME_CHANGE_KINDS)
-    major = [event for event in events if not is_minor(event)]
+    first = last - timedelta(days=HORIZON)
+    events = read_all_volume_changes(connection, domains, viewer)
+    major = [event for event in events if first <= event.day <= last and not is_minor(event)]
     if not major:
         return []
     return with_details(connection, major, ads=0)

@@ -49,7 +49,7 @@ class HiddenDomains:
             WHERE list_id = {options.list_id} AND domain <> {options.client.name}
                 AND domain <> ALL(CAST({options.rival_names} AS text[]))
         """
-        return run_sql(self.connection, query).scalars().all()
+        return run_sql(self.connection, query, plan_once=True).scalars().all()
 
     @cached_property
     def shown_domains(self) -> Sequence[DomainName]:
@@ -118,7 +118,7 @@ class HiddenDomains:
             WHERE advertiser_id = ANY(CAST({list(advertiser_ids)} AS text[]))
                 AND domain = ANY(CAST({domains} AS text[]))
         """
-        rows = run_sql(self.connection, query)
+        rows = run_sql(self.connection, query, plan_once=True)
         accounts = sorted((row.domain, row.advertiser_id) for row in rows)
         verdicts = read_given_verdicts(self.connection, accounts, self.options.user_id)
         advertised: dict[str, list[str]] = {}

@@ -26,6 +26,7 @@ from ppcfetch.reports.period_changes import PeriodChanges, read_found_mentions, 
 from ppcfetch.reports.period_counts import PeriodCounts, read_period_counts
 from ppcfetch.reports.period_texts import read_main_offer_texts
 from ppcfetch.reports.report import MAX_COMPARED
+from ppcfetch.watches.known_days import read_known_days
 
 RECORD_COLUMNS = (
     "domain",
@@ -162,13 +163,21 @@ def _read_figures(
     mentions: Sequence[Mention],
 ) -> _PeriodFigures:
     """Return the counts of `domains`, and the offers and changes of the first ones of `roles`."""
+    compared = compared_domains(roles)
+    known_days = read_known_days(connection, list(map(str, compared)), period.first, period.last)
     return _PeriodFigures(
         period=period,
         counts=read_period_counts(connection, domains, period, is_over=is_over),
-        coverages=read_offer_coverage(connection, compared_domains(roles), period),
+        coverages=read_offer_coverage(connection, compared, period, known_days),
         main_offers=read_main_offer_texts(connection, roles, period, viewer),
         changes=read_period_changes(
-            connection, roles, period, viewer, is_over=is_over, mentions=mentions
+            connection,
+            roles,
+            period,
+            viewer,
+            is_over=is_over,
+            mentions=mentions,
+            known_days=known_days,
         ),
     )
 

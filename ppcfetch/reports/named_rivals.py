@@ -54,7 +54,7 @@ def read_named_rivals(
         )
         WHERE EXISTS (SELECT FROM forms)
     """
-    return run_sql(connection, query).scalar()
+    return run_sql(connection, query, plan_once=True).scalar()
 
 
 def share_named_rivals(

@@ -15,7 +15,7 @@ from ppcfetch.days import end_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.period import ReportPeriod
-from ppcfetch.watches.known_days import read_known_days
+from ppcfetch.watches.known_days import KnownDays
 
 
 class OfferCoverage(NamedTuple):
@@ -30,14 +30,16 @@ class OfferCoverage(NamedTuple):
 
 
 def read_offer_coverage(
-    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod
+    connection: Connection,
+    domains: Sequence[DomainName],
+    period: ReportPeriod,
+    known_days: KnownDays,
 ) -> Mapping[str, OfferCoverage]:
     """Return the coverage of each domain by name. The cost grows with the ads of the period."""
     names = list(map(str, domains))
     formats = sorted(FORMATS_BY_CODE)
     end = end_of(period.last)
-    known = read_known_days(connection, names, period.first, period.last)
-    with_unknown_days = list(known.with_unknown_days)
+    with_unknown_days = list(known_days.with_unknown_days)
     # One row per domain, with the fields of `OfferCoverage`.
     query = t"""
         WITH read_ads AS MATERIALIZED (

@@ -9,22 +9,33 @@ the list.
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import partial
 from math import ceil
+from typing import NamedTuple
 
 from sqlalchemy import Connection
 
 from ppcfetch.brand_alerts.news import read_mention_events, read_own_alert_events
 from ppcfetch.catalogue.extent import read_extents
+from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.lists.headlines import read_headlines
 from ppcfetch.lists.roles import Roles, read_roles
+from ppcfetch.lists.rows import ListedDomain
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
-from ppcfetch.news.grouping.ranking import is_minor, is_warning, split_biggest, with_clients
+from ppcfetch.news.grouping.ranking import (
+    biggest_change,
+    is_minor,
+    is_warning,
+    split_biggest,
+    with_clients,
+)
+from ppcfetch.news.queries.details import with_details
 from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.queries.found_period import FoundPeriod
-from ppcfetch.news.queries.history import is_unfinished
+from ppcfetch.news.queries.history import HistoryRow, is_unfinished
 from ppcfetch.news.queries.ranked_news import BiggestEvents, RankedNews, read_ranked_news
 from ppcfetch.reports.active_ads import count_active_ads
 from ppcfetch.reports.current_offers import (
@@ -33,6 +44,7 @@ from ppcfetch.reports.current_offers import (
     build_shops,
     read_main_offers,
 )
+from ppcfetch.reports.facts import FactsPage, read_facts_page
 from ppcfetch.reports.offer_coverage import read_offer_coverage
 from ppcfetch.reports.offer_selection import OfferSelection
 from ppcfetch.reports.offer_steps import OfferInAd, OfferSteps, read_steps
@@ -40,14 +52,13 @@ from ppcfetch.reports.offers import Offer, OfferState, offers_from_rows, read_al
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.report import MAX_COMPARED
 from ppcfetch.reports.tense import in_tense_of
-from ppcfetch.watches.known_days import KnownDays, read_known_days
+from ppcfetch.watches.known_days import KnownDays, NewsLimits, read_known_days, read_news_limits
 
 _MAX_CHARTS = 15
 """This many domains are shown side by side, each with a chart."""
 _MAX_DOMAIN_UPDATES = 20
 """This many updates of each domain are listed. Any others are counted."""
 _PAGE_SIZE = 20
-_MAX_PAGE = 1_000_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,10 +110,25 @@ class ListOverview:
     pages: int
     is_unfinished: bool
     """Whether ads are still being read, or history is being backfilled."""
-    opening: DetailedRow | None = None
+    opening: DetailedRow | None
     """The news that opens the page: a rival's biggest change, or else the first eligible row."""
-    omitted_updates: Mapping[DomainName, int] = field(default_factory=dict)
+    omitted_updates: Mapping[DomainName, int]
     """For each domain with any change, the number of updates that no page lists; descending."""
+    panels: FactsPage
+    brand_names: Mapping[str, str]
+    """What to call the domains of `panels`."""
+    news_limits: NewsLimits
+    headlines: Mapping[DomainName, HistoryRow]
+    """The latest news of the table's rows, whatever the period."""
+
+
+class OverviewExtent(NamedTuple):
+    """Which part of each section the reader has asked for."""
+
+    news_page: int
+    panel_page: int
+    offers: int
+    """How many offers to load, the biggest changes first."""
 
 
 def compared_domains(roles: Roles) -> Sequence[DomainName]:
@@ -125,9 +151,10 @@ def read_list_offers(
     offers = read_all_offers(selection, current)
     shops = build_shops(connection, domains, period, rows=current, offers=offers)
 
-    coverages = read_offer_coverage(connection, domains, period).values()
-    extents = read_extents(connection, domains).values()
     names = [domain.name for domain in domains]
+    known_days = read_known_days(connection, names, period.first, period.last)
+    coverages = read_offer_coverage(connection, domains, period, known_days).values()
+    extents = read_extents(connection, domains).values()
     has_queued_offers = t"""
         SELECT EXISTS (SELECT FROM offer_queue WHERE domain = ANY(CAST({names} AS text[])))
     """
@@ -140,15 +167,14 @@ def read_list_offers(
         partial_domains=sum(extent.is_lower_bound for extent in extents),
         ads=sum(coverage.ads for coverage in coverages),
         read_ads=sum(coverage.read_ads for coverage in coverages),
-        known_days=read_known_days(connection, names, period.first, period.last),
+        known_days=known_days,
     )
 
 
 def _read_top_offers(
-    connection: Connection, list_id: int, period: ReportPeriod, viewer: int, *, limit: int
+    connection: Connection, roles: Roles, period: ReportPeriod, viewer: int, *, limit: int
 ) -> ListOffers:
     """Return the most newsworthy offers with their price charts, and counts of the other offers."""
-    roles = read_roles(connection, list_id)
     domains = compared_domains(roles)
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
     shops = read_main_offers(selection, domains[:_MAX_CHARTS], MAIN_OFFERS_PER_BENEFIT)
@@ -181,45 +207,52 @@ def read_overview(
     period: ReportPeriod,
     viewer: int,
     *,
-    page: int = 1,
-    offers: int | None = None,
-    is_over: bool = False,
+    rows: Sequence[ListedDomain],
+    extent: OverviewExtent,
+    is_over: bool,
 ) -> ListOverview:
-    """Return a list's overview, with one page of its news.
+    """Return a list's overview, and the headlines of the table's `rows` below it.
 
-    `offers` is how many offers to load, the biggest changes first, or None for all of them.
     `is_over` says that the period has ended in the viewer's time zone.
     """
-    if offers is None:
-        list_offers = read_list_offers(connection, list_id, period, viewer)
-        list_offers = replace(list_offers, shops=list_offers.shops[:_MAX_CHARTS])
-    else:
-        list_offers = _read_top_offers(connection, list_id, period, viewer, limit=offers)
-    roles = list_offers.roles
+    roles = read_roles(connection, list_id)
+    list_offers = _read_top_offers(connection, roles, period, viewer, limit=extent.offers)
 
     news = _read_news(connection, roles, period, viewer)
     biggest_updates, omitted_updates = split_biggest(news.rows, _MAX_DOMAIN_UPDATES)
     updates = _in_fair_order(biggest_updates)
     pages = max(1, ceil(len(updates) / _PAGE_SIZE))
-    page = min(max(1, page), _MAX_PAGE, pages)
-    [page_rows] = news.detailed(updates[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE])
+    page = min(max(1, extent.news_page), pages)
+    shown = updates[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE]
+    opening = _choose_opening(updates, set(roles.rivals))
+    to_load = shown
+    if opening and opening not in shown:
+        to_load = [*shown, opening]
+    detailed = [
+        in_tense_of(period, row, is_over=is_over) for row in with_details(connection, to_load)
+    ]
 
     compared = compared_domains(roles)
     active_ads = count_active_ads(connection, compared[:_MAX_CHARTS], period)
-    opening = _choose_opening(news, updates, set(roles.rivals))
-    if opening:
-        opening = in_tense_of(period, opening, is_over=is_over)
+    panels = read_facts_page(
+        connection, roles, period, viewer, page=extent.panel_page, is_over=is_over
+    )
+    all_names = [domain.name for domain in (*roles.clients, *roles.rivals)]
     return ListOverview(
         period=period,
         list_offers=list_offers,
         max_active_ads=max(active_ads.values(), default=0),
-        events=[in_tense_of(period, row, is_over=is_over) for row in page_rows],
+        events=detailed[: len(shown)],
         warnings=sum(is_warning(row) for row in updates),
         page=page,
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
-        opening=opening,
+        opening=detailed[to_load.index(opening)] if opening else None,
         omitted_updates=_count_omitted(news, omitted_updates),
+        panels=panels,
+        brand_names=read_brand_names(connection, panels.domains),
+        news_limits=read_news_limits(connection, all_names, period.first, period.last),
+        headlines=read_headlines(connection, rows, viewer),
     )
 
 
@@ -247,19 +280,11 @@ def _read_news(
     )
 
 
-def _choose_opening(
-    news: RankedNews, ranked: Sequence[NewsRow], rivals: Collection[DomainName]
-) -> DetailedRow | None:
+def _choose_opening(ranked: Sequence[NewsRow], rivals: Collection[DomainName]) -> NewsRow | None:
     """Return the row that opens the page: a rival's biggest change, or else the first row."""
-    opening = news.opening(row for row in ranked if row.domain in rivals)
-    if opening is not None:
-        return opening
     # A row that `cannot_lead` belongs to another period too, and must not open this one.
-    eligible = [row for row in ranked if not row.cannot_lead]
-    if not eligible:
-        return None
-    [detailed] = news.detailed(eligible[:1])
-    return detailed[0]
+    first_row = next((row for row in ranked if not row.cannot_lead), None)
+    return biggest_change(row for row in ranked if row.domain in rivals) or first_row
 
 
 def _count_omitted(news: RankedNews, omitted_updates: Sequence[Event]) -> dict[DomainName, int]:

@@ -34,7 +34,7 @@ from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.period_knowledge import read_period_knowledge
 from ppcfetch.reports.redaction import redact_events
 from ppcfetch.reports.tense import in_tense_of
-from ppcfetch.watches.known_days import read_known_days
+from ppcfetch.watches.known_days import KnownDays
 
 MAX_CHANGES = 50
 """The sentences for this many changes fit into a spreadsheet's cell. Any more are only counted."""
@@ -65,6 +65,7 @@ def read_period_changes(
     *,
     is_over: bool,
     mentions: Sequence[Mention],
+    known_days: KnownDays,
 ) -> Mapping[str, PeriodChanges]:
     """Return the changes of each domain by name, but leave it out if they are unknown."""
     domains = compared_domains(roles)
@@ -83,7 +84,7 @@ def read_period_changes(
                 count, "{} more update is in its History.", "{} more updates are in its History."
             )
         )
-    return _with_limits(connection, sentences, period)
+    return _with_limits(connection, sentences, period, known_days)
 
 
 def read_changes_for_client(
@@ -93,6 +94,7 @@ def read_changes_for_client(
     names: Mapping[str, str],
     *,
     is_over: bool,
+    known_days: KnownDays,
 ) -> Mapping[str, PeriodChanges]:
     """Return `read_period_changes` with only what a report may tell its client."""
     domains, period = compared_domains(roles), hidden.options.period
@@ -112,7 +114,7 @@ def read_changes_for_client(
         sentences[name].append(
             plural(count, "{} smaller change is left out.", "{} smaller changes are left out.")
         )
-    return _with_limits(connection, sentences, period)
+    return _with_limits(connection, sentences, period, known_days)
 
 
 def read_found_mentions(
@@ -146,17 +148,16 @@ def _read_rows(
 
 
 def _with_limits(
-    connection: Connection, sentences: Mapping[str, Sequence[str]], period: ReportPeriod
+    connection: Connection,
+    sentences: Mapping[str, Sequence[str]],
+    period: ReportPeriod,
+    known_days: KnownDays,
 ) -> dict[str, PeriodChanges]:
     """Keep the domains that have changes, and say of the others how far their calm is known."""
     changes = {name: PeriodChanges(texts) for name, texts in sentences.items() if texts}
     calm_names = [name for name in sentences if name not in changes]
-    if not calm_names:
-        return changes
-
-    knowledge = read_period_knowledge(connection, list(map(DomainName, calm_names)), period)
+    knowledge = read_period_knowledge(connection, calm_names, period)
     first_check_days = read_tracking_began(connection, calm_names)
-    known_days = read_known_days(connection, calm_names, period.first, period.last)
     with_unknown_days = known_days.with_unknown_days
     with_warning = {name for warning in known_days.warnings for name in warning.domains}
 

@@ -4,7 +4,7 @@ Oak was checked on 18 January, and then not until 1 February. Its offers for the
 those "as of 18 January", whenever somebody asks. `ad_volume.known_until` has the rule.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping
 from datetime import date
 from typing import NamedTuple
 
@@ -18,7 +18,7 @@ from ppcfetch.ad_volume.known_until import (
 )
 from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.days import archive_day
-from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.period import ReportPeriod
 
@@ -36,15 +36,15 @@ class PeriodKnowledge(NamedTuple):
     """Whether the words of any of its ads are known, or it has no ads."""
 
 
+@once_per_snapshot
 def read_period_knowledge(
-    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod
-) -> dict[str, PeriodKnowledge]:
+    connection: Connection, names: Collection[str], period: ReportPeriod
+) -> Mapping[str, PeriodKnowledge]:
     """Return by domain name how far a period is known.
 
     A domain is left out if it had no complete check since the period began, or if the archive had
     already dropped the period's ads at its first check.
     """
-    names = [domain.name for domain in domains]
     select_checked_domains = t"""
         SELECT domain, checked_at, ads, all_read_on,
             {last_check_day_sql(t"domains.domain", period.last)} AS last_check_day,
@@ -66,7 +66,7 @@ def read_period_knowledge(
     """
     covering_day = earliest_covering_day(period.first, period.last)
     knowledge = {}
-    for row in run_sql(connection, select_checked_domains):
+    for row in run_sql(connection, select_checked_domains, plan_once=True):
         checked_on = archive_day(row.checked_at)
         if row.last_check_day and row.last_check_day < covering_day:
             checked_on = row.last_check_day

@@ -157,7 +157,7 @@ def read_base_report(connection: Connection, options: ReportOptions) -> Report:
             now() AS made_at
         FROM ({_report_domains_sql(options)}) report_domains
     """
-    summary = run_sql(connection, query).one()
+    summary = run_sql(connection, query, plan_once=True).one()
     if not summary.has_client:
         raise not_in_list_error(options.client)
     if not options.is_sent:  # A sent link still opens after a rival has left the list.
@@ -186,7 +186,7 @@ def _read_standings(connection: Connection, options: ReportOptions) -> list[Doma
         CROSS JOIN LATERAL ({_ad_counts_sql(t"compared.domain", options.period)}) counts
         ORDER BY counts.active DESC, domain
     """
-    rows = run_sql(connection, query).all()
+    rows = run_sql(connection, query, plan_once=True).all()
     extents = read_extents(connection, [DomainName(row.domain) for row in rows])
 
     # Compare with the previous period only if the archive still had its ads when tracking began.
@@ -221,7 +221,7 @@ def _count_active_ads(
         FROM unnest(CAST({domains} AS text[])) AS requested (domain)
         CROSS JOIN LATERAL ({_ad_counts_sql(t"requested.domain", period)}) counts
     """
-    return {row.domain: row.active for row in run_sql(connection, query)}
+    return {row.domain: row.active for row in run_sql(connection, query, plan_once=True)}
 
 
 def _ad_counts_sql(domain: Template, period: ReportPeriod) -> Template:
@@ -261,7 +261,7 @@ def read_ticked_ads(connection: Connection, options: ReportOptions) -> Sequence[
 def read_report_domains(connection: Connection, options: ReportOptions) -> set[str]:
     """Return the client and those rivals of a report that have not left the list."""
     query = t"SELECT domain FROM ({_report_domains_sql(options)}) report_domains"
-    return set(run_sql(connection, query).scalars())
+    return set(run_sql(connection, query, plan_once=True).scalars())
 
 
 def require_rivals(connection: Connection, options: ReportOptions) -> None:
@@ -273,7 +273,7 @@ def require_rivals(connection: Connection, options: ReportOptions) -> None:
         EXCEPT SELECT domain FROM ({visible_list_entries_sql(options.user_id)}) listed
         WHERE list_id = {options.list_id}
     """
-    if missing := run_sql(connection, query).scalar():
+    if missing := run_sql(connection, query, plan_once=True).scalar():
         raise not_in_list_error(DomainName(missing))
 
 

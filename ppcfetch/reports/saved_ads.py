@@ -152,7 +152,7 @@ def read_saved(connection: Connection, list_id: int, user_id: int) -> Sequence[S
             AND list_id IN (SELECT id FROM ({editable_lists_sql(user_id)}) edited)
         ORDER BY saved_ads.id DESC
     """
-    return [_saved_ad_from_row(row) for row in run_sql(connection, query)]
+    return [_saved_ad_from_row(row) for row in run_sql(connection, query, plan_once=True)]
 
 
 def _saved_ad_from_row(row: Row[Any]) -> SavedAd:

@@ -35,6 +35,7 @@ from ppcfetch.days import ARCHIVE_LAG, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.formatting import LOCALE, _, day_in_words, isolate_bidi, number, plural
+from ppcfetch.infrastructure.database.cached_plans import MAX_ARRAY_LENGTH
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.share import stretch_factor_sql
 
@@ -178,15 +179,10 @@ def read_news_limits(
     connection: Connection, domains: Collection[str], first_day: date, last_day: date
 ) -> NewsLimits:
     """Return the day until which all the domains are known, and the sentences of their warnings."""
-    return _describe(connection, read_known_days(connection, domains, first_day, last_day))
-
-
-def read_news_limits_of_list(
-    connection: Connection, list_id: int, first_day: date, last_day: date
-) -> NewsLimits:
-    """Return `read_news_limits` for all domains of a list."""
-    names = t"SELECT domain FROM list_domains WHERE list_id = {list_id}"
-    return _describe(connection, _read_known_days(connection, names, first_day, last_day))
+    known = read_known_days(connection, domains, first_day, last_day)
+    named = [domain for warning in known.warnings for domain in warning.domains_to_name]
+    titles = read_titles(connection, named)
+    return NewsLimits(known.until, [warning.describe_all(titles) for warning in known.warnings])
 
 
 def read_known_days(
@@ -195,23 +191,7 @@ def read_known_days(
     """Return the day until which all the domains are known, and the warnings for a period."""
     if not domains:
         return KnownDays()
-    # Thousands of names are quicker to send, and to receive, as one string than as an array.
-    names = t"SELECT unnest(string_to_array({' '.join(domains)}, ' '))"
-    return _read_known_days(connection, names, first_day, last_day)
-
-
-def _describe(connection: Connection, known: KnownDays) -> NewsLimits:
-    named = [domain for warning in known.warnings for domain in warning.domains_to_name]
-    titles = read_titles(connection, named)
-    return NewsLimits(known.until, [warning.describe_all(titles) for warning in known.warnings])
-
-
-def _read_known_days(
-    connection: Connection, names_sql: Template, first_day: date, last_day: date
-) -> KnownDays:
-    rows = _read_domain_states(connection, names_sql, first_day, last_day)
-    if not rows:
-        return KnownDays()
+    rows = _read_domain_states(connection, domains, first_day, last_day)
     today = rows[0].today
     maybe_late = []
     for row in rows:
@@ -242,14 +222,14 @@ def _read_known_days(
 
     warnings = []
     for kind in sorted(domains_by_kind):
-        domains = dict(sorted(domains_by_kind[kind].items()))
-        warnings.append(NewsWarning(_CAUSES[kind.cause], kind.has_unknown_days, domains, today))
+        days = dict(sorted(domains_by_kind[kind].items()))
+        warnings.append(NewsWarning(_CAUSES[kind.cause], kind.has_unknown_days, days, today))
     known_untils = [row.known_until for row in rows if row.known_until]
     return KnownDays(min(known_untils, default=None), warnings)
 
 
 def _read_domain_states(
-    connection: Connection, names_sql: Template, first_day: date, last_day: date
+    connection: Connection, domains: Collection[str], first_day: date, last_day: date
 ) -> Sequence[Row[Any]]:
     """Return one row per group of domains with the same `known_until` and causes for a warning.
 
@@ -267,7 +247,8 @@ def _read_domain_states(
             period.known_until,
             {_unknown_because_sql(last_day, today)} AS unknown_because,
             {incomparable_because} AS incomparable_because
-        FROM ({names_sql}) requested (name)
+        -- Thousands of names are quicker to send, and to receive, as one string than as an array.
+        FROM unnest(string_to_array({" ".join(domains)}, ' ')) requested (name)
         LEFT JOIN domains ON domains.domain = name
         LEFT JOIN domain_activity ON domain_activity.domain = name
         CROSS JOIN LATERAL (
@@ -284,7 +265,7 @@ def _read_domain_states(
         FROM ({state_of_each_domain}) states
         GROUP BY known_until, unknown_because, incomparable_because
     """
-    return run_sql(connection, groups).all()
+    return run_sql(connection, groups, plan_once=len(domains) <= MAX_ARRAY_LENGTH).all()
 
 
 def _unknown_because_sql(last_day: date, today: Template) -> Template:

@@ -12,20 +12,19 @@ from functools import partial
 
 from flask import request, url_for
 
-from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.days import archive_today, zone_named
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.formatting import _, name_days, with_one_full_stop
 from ppcfetch.lists.lists import UserDomainList
+from ppcfetch.lists.rows import ListedDomain
 from ppcfetch.news.queries.history import describe_wording_limit
 from ppcfetch.news.sentences.copy_changes import change_sentence
 from ppcfetch.news.sentences.sentences import describe_row
 from ppcfetch.news_kinds import Kind
-from ppcfetch.reports.facts import read_facts_page
 from ppcfetch.reports.offers import Offer, OfferState
-from ppcfetch.reports.overview import ListOverview, read_overview
+from ppcfetch.reports.overview import ListOverview, OverviewExtent, read_overview
 from ppcfetch.reports.period import ReportPeriod
 from web.http.visitor import require_user, services, site
 from web.lists.offers import describe_left_out
@@ -51,7 +50,9 @@ _INITIAL_OFFERS, _MAX_OFFERS = 10, 200
 """How many offers the page shows at first, and when expanded. The CSV download has them all."""
 
 
-def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Mapping[str, object]]:
+def read_overview_section(
+    domain_list: UserDomainList, rows: Sequence[ListedDomain]
+) -> tuple[ListOverview, Mapping[str, object]]:
     """Return a list's overview, and the template context with which `lists/overview.html` shows it.
 
     An invalid period in the URL falls back to the default period, with an error message.
@@ -68,14 +69,13 @@ def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Ma
     if not period_problem:
         early_end = describe_early_end(request.args.get("to"), period)
     has_all_offers = request.args.get("offers") == "all"
-    overview = services().catalogue.read(
-        read_overview,
-        list_id,
-        period,
-        user.id,
-        page=request.args.get("changes", 1, type=int),
+    extent = OverviewExtent(
+        news_page=request.args.get("changes", 1, type=int),
+        panel_page=request.args.get("facts", 1, type=int),
         offers=_MAX_OFFERS if has_all_offers else _INITIAL_OFFERS,
-        is_over=is_over(period),
+    )
+    overview = services().catalogue.read(
+        read_overview, list_id, period, user.id, rows=rows, extent=extent, is_over=is_over(period)
     )
     list_offers = overview.list_offers
     context = {
@@ -112,10 +112,7 @@ def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Ma
 def _panels_context(overview: ListOverview) -> Mapping[str, object]:
     """Return the template context of `lists/facts.html`, which shows one page of panels."""
     roles, period = overview.list_offers.roles, overview.period
-    page = request.args.get("facts", 1, type=int)
-    facts_page = services().catalogue.read(
-        read_facts_page, roles, period, require_user().id, page=page, is_over=is_over(period)
-    )
+    facts_page, names = overview.panels, overview.brand_names
     # The page already reports these stops as events, so the domains' panels need not repeat them.
     stopped = {
         event.domain
@@ -125,7 +122,6 @@ def _panels_context(overview: ListOverview) -> Mapping[str, object]:
     panels = show_side_by_side(
         facts_page.facts, period.last, archive_today(), reported_stops=stopped
     )
-    names = services().catalogue.read(read_brand_names, facts_page.domains)
     without_panel = [domain for domain in facts_page.domains if domain not in panels]
 
     # Without an opening event, the overview opens with the domain whose figures stand out. On

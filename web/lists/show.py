@@ -25,10 +25,10 @@ from ppcfetch.lists.table import LIST_PAGE_SIZE, ListTable, Totals, read_table
 from ppcfetch.lists.team import read_stopped_webhook_authors
 from ppcfetch.lists.third_parties import has_disputed_account
 from ppcfetch.pool import Pool
-from ppcfetch.reports.overview import ListOverview, is_list_unfinished
+from ppcfetch.reports.overview import is_list_unfinished
 from ppcfetch.verdicts.words import VERDICT_LABELS
 from ppcfetch.watches.finishing import describe_waiting_checks, read_last_forecast
-from ppcfetch.watches.known_days import NewsLimits, read_news_limits, read_news_limits_of_list
+from ppcfetch.watches.known_days import NewsLimits, read_news_limits
 from web.domain_page.views import FULL_UPDATE_HEADERS
 from web.http.long_lists import open_list
 from web.http.visitor import require_user, services, site
@@ -154,13 +154,16 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
     totals = table.totals
     bar = _progress_bar(domain_list, totals)
 
-    overview = None
     overview_variables: Mapping[str, object] = {"overview": None}
-    if domain_list.rivals and bar.checked:
-        overview, overview_variables = read_overview_section(domain_list)
     news_limits = NewsLimits()
-    if bar.checked:
-        news_limits = _read_news_limits(domain_list, table, overview)
+    if domain_list.rivals and bar.checked:
+        overview, overview_variables = read_overview_section(domain_list, table.rows)
+        news_limits, headlines = overview.news_limits, overview.headlines
+    else:
+        headlines = read(read_headlines, table.rows, user_id)
+        if bar.checked:
+            names, today = [row.domain.name for row in table.rows], archive_today()
+            news_limits = read(read_news_limits, names, today, today)
 
     watch_cost = ""  # The cost is named only while the list has no regular checks.
     if not (domain_list.watched or domain_list.refresh_every):
@@ -188,7 +191,7 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
         columns=COLUMNS,
         rows=table.rows,
         unread_rows=read_uncharted(partly_checked),
-        headlines=read(read_headlines, table.rows, user_id),
+        headlines=headlines,
         verdicts=VERDICT_LABELS,
         totals=totals,
         count=table.count,
@@ -199,18 +202,6 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
         **saved_ads_context(domain_list),
         **overview_variables,
     )
-
-
-def _read_news_limits(
-    domain_list: UserDomainList, table: ListTable, overview: ListOverview | None
-) -> NewsLimits:
-    """Say whose news may be missing from the list's overview, or else from the table's page."""
-    read = services().catalogue.read
-    if overview is not None:
-        period = overview.period
-        return read(read_news_limits_of_list, domain_list.id, period.first, period.last)
-    today = archive_today()
-    return read(read_news_limits, [row.domain.name for row in table.rows], today, today)
 
 
 def _poll_url(domain_list: UserDomainList, part: str = "bar", **state: object) -> str:

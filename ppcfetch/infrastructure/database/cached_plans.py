@@ -22,8 +22,10 @@ from ppcfetch.infrastructure.database.connection import GuardedConnection
 from ppcfetch.infrastructure.database.driver import array
 
 PLAN_ONCE_MARKER = "/* planned once */"
-_MAX_ARRAY_LENGTH = 200
+MAX_ARRAY_LENGTH = 200
 """A generic plan assumes arrays of ten elements, and may compare each row with every element."""
+_MAX_PREPARED_STATEMENTS = 300
+"""The site's pages have more marked statements than the 100 that psycopg keeps by default."""
 
 
 class _PlanMode(Enum):
@@ -76,7 +78,7 @@ def _with_array_literals(parameters: Mapping[str, object]) -> dict[str, object]:
 
 def _has_long_array(values: Mapping[str, object]) -> bool:
     return any(
-        isinstance(value, list) and len(value) > _MAX_ARRAY_LENGTH for value in values.values()
+        isinstance(value, list) and len(value) > MAX_ARRAY_LENGTH for value in values.values()
     )
 
 
@@ -89,6 +91,7 @@ class ReadingConnection(GuardedConnection):
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
         self.cursor_factory = _Cursor
+        self.prepared_max = _MAX_PREPARED_STATEMENTS
 
     def force_generic_plans(self, is_wanted: bool) -> None:  # noqa: FBT001 - its name says what it is
         """Turn forced generic plans on or off for the following statements."""

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from sqlalchemy import Connection
 
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG
+from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.rule import LARGE_FRACTION, AdFraction
 from ppcfetch.verdicts.store import AdvertiserKey
@@ -216,14 +217,18 @@ def _read_counters(
     connection: Connection, keys: Collection[AdvertiserKey], days_by_domain: _DaysByDomain
 ) -> list[_Counters]:
     """Return each account's counters, far enough back for 30 days up to each day."""
-    if not keys:
-        return []
     start_days = {domain: min(days) - MONTH_SPAN for domain, days in days_by_domain.items()}
-    domains = [domain for domain, _advertiser in keys]
-    advertiser_ids = [advertiser for _domain, advertiser in keys]
-    first_days = [start_days[domain] for domain in domains]
+    wanted = [(domain, advertiser, start_days[domain]) for domain, advertiser in keys]
+    return list(_read_counters_since(connection, wanted).values())
+
+
+@once_per_snapshot
+def _read_counters_since(
+    connection: Connection, keys: Collection[tuple[str, str, date]]
+) -> Mapping[tuple[str, str, date], _Counters]:
+    domains, advertiser_ids, first_days = map(list, zip(*keys, strict=True))
     statement = t"""
-        SELECT asked.domain, asked.advertiser_id, counters.*
+        SELECT asked.first_day, asked.domain, asked.advertiser_id, counters.*
         FROM unnest(
             CAST({domains} AS text[]),
             CAST({advertiser_ids} AS text[]),
@@ -248,4 +253,5 @@ def _read_counters(
             ) daily
         ) counters
     """
-    return [_Counters(*row) for row in run_sql(connection, statement, plan_once=True)]
+    rows = run_sql(connection, statement, plan_once=True).all()
+    return {(row.domain, row.advertiser_id, row.first_day): _Counters(*row[1:]) for row in rows}

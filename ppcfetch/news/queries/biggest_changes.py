@@ -158,7 +158,10 @@ def _read_change_days(
         ) accounts
         WHERE advertiser_id IS NOT NULL
     """
-    return {(row.domain, row.advertiser_id): row.days for row in run_sql(connection, statement)}
+    return {
+        (row.domain, row.advertiser_id): row.days
+        for row in run_sql(connection, statement, plan_once=True)
+    }
 
 
 def _read_owner_accounts(

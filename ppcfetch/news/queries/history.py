@@ -132,7 +132,7 @@ def is_unfinished(connection: Connection, domains: Iterable[DomainName | str]) -
             SELECT FROM phrase_rules WHERE {of_domains} AND is_upgrading
         )
     """
-    return bool(run_sql(connection, statement).scalar())
+    return bool(run_sql(connection, statement, plan_once=True).scalar())
 
 
 def describe_wording_limit(previews: int, active: int) -> str:

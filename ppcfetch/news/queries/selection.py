@@ -15,7 +15,7 @@ from string.templatelib import Template
 from typing import Any
 
 import msgspec
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection
 
 from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_volume.volume_changes import VolumeChange, effective_date, established_on, lead_day
@@ -24,6 +24,7 @@ from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.ranking import group_events
 from ppcfetch.news.queries.event_filter import (
     EventFilter,
     is_skipped_sql,
@@ -85,7 +86,7 @@ def read_events(
     """
     names = list(map(str, domains))
     if not names:
-        return _build_events(connection, (), viewer)
+        return []
     of_domains = of_domains_sql(names)
     is_wanted = passes_filter_sql(of_domains, event_filter, viewer)
     if event_filter.skip_routine_before:
@@ -100,19 +101,15 @@ def read_events(
         WHERE {of_domains} AND kind = ANY(CAST({kind_names} AS text[])) AND {is_wanted}
     """
     if sum_new_ads:
-        rows = _read_summed_rows(connection, select_events)
-    elif kinds == VOLUME_CHANGE_KINDS:
-        # Volume changes are few and have their own index, so one query plan suits every domain.
-        constant_kinds = join_sql(t", ", sorted(VOLUME_CHANGE_KINDS))
-        query = t"{_SELECT_SQL} WHERE {of_domains} AND {is_wanted} AND kind IN ({constant_kinds})"
-        rows = run_sql(connection, query, plan_once=True).all()
-    else:
-        rows = run_sql(connection, select_events).all()
+        select_events = _sum_new_ads_sql(select_events)
+    # Which index is best for a position or for an open range depends on the values.
+    is_period = event_filter.found_in or (event_filter.first_day and event_filter.last_day)
+    rows = run_sql(connection, select_events, plan_once=bool(is_period)).all()
     return _build_events(connection, rows, viewer, sum_new_ads=sum_new_ads)
 
 
-def _read_summed_rows(connection: Connection, select_events: Template) -> Sequence[Row[Any]]:
-    """Return the rows of `select_events`, with each advertiser's new ads summed into a few rows.
+def _sum_new_ads_sql(select_events: Template) -> Template:
+    """Select the rows of `select_events`, with each advertiser's new ads summed into a few rows.
 
     When an advertiser becomes active (its *arrival*), the news says "Summit, 14 ads; 3 more ads
     followed". So ads from before, with and after the arrival are summed separately.
@@ -120,7 +117,7 @@ def _read_summed_rows(connection: Connection, select_events: Template) -> Sequen
     advertiser_key = t"(domain || ' ' || advertiser_id)"
     arrival_check = t"CAST((SELECT check_ids FROM arrivals) -> {advertiser_key} AS bigint)"
     arrival_day = t"CAST((SELECT days FROM arrivals) ->> {advertiser_key} AS date)"
-    query = t"""
+    return t"""
         WITH chosen AS ({select_events}),
         -- The check and day of each advertiser's latest arrival, as two JSON objects with keys like
         -- "oak.example AR123". A join would be simpler, but the planner may run it row by row.
@@ -145,7 +142,6 @@ def _read_summed_rows(connection: Connection, select_events: Template) -> Sequen
             sign(fetch_id - {arrival_check}),  -- Found before, with or after the arrival.
             sign(day - {arrival_day})  -- First shown before, on or after the arrival's day.
     """
-    return run_sql(connection, query).all()
 
 
 def read_events_by_id(
@@ -229,6 +225,29 @@ def _build_event(
     return Event(_KINDS_BY_VALUE[kind], domain_names[domain], *other_columns, **derived)
 
 
+def read_all_volume_changes(
+    connection: Connection, domains: Iterable[DomainName | str], viewer: int | None
+) -> list[Event]:
+    """Return every launch, cutback, stop and return of the domains, unordered. They are few."""
+    by_domain = _read_volume_changes_by_domain(connection, list(map(str, domains)), viewer)
+    return [event for events in by_domain.values() for event in events]
+
+
+@once_per_snapshot
+def _read_volume_changes_by_domain(
+    connection: Connection, domains: Collection[str], viewer: int | None
+) -> Mapping[str, Sequence[Event]]:
+    of_domains = of_domains_sql(domains)
+    query = t"""
+        {_SELECT_SQL}
+        WHERE {of_domains} AND {passes_filter_sql(of_domains, EventFilter(), viewer)}
+            -- These constants match an index, so one query plan suits every domain.
+            AND kind IN ({join_sql(t", ", sorted(VOLUME_CHANGE_KINDS))})
+    """
+    events = _build_events(connection, run_sql(connection, query, plan_once=True).all(), viewer)
+    return group_events(events, lambda event: event.domain.name)
+
+
 def read_volume_changes(
     connection: Connection,
     domains: Iterable[DomainName | str],
@@ -252,12 +271,8 @@ def read_volume_changes(
             return first <= confirmed_on <= last
         return happened_on <= last
 
-    candidates = read_events(
-        connection, domains, EventFilter(last_day=last), viewer, kinds=VOLUME_CHANGE_KINDS
-    )
-    changes = [event for event in candidates if is_in_period(event)]
-    if not changes:
-        return []
+    candidates = read_all_volume_changes(connection, domains, viewer)
+    changes = [event for event in candidates if event.day <= last and is_in_period(event)]
     tracking_began = read_tracking_began(connection, {event.domain.name for event in changes})
 
     def may_open_report(event: Event) -> bool:

@@ -115,7 +115,7 @@ def read_stories(
             GROUP BY section, parent_id, kind, top_event_ids
         ) story_groups
     """
-    return [StoryGroup(*row) for row in run_sql(connection, statement)]
+    return [StoryGroup(*row) for row in run_sql(connection, statement, plan_once=True)]
 
 
 def _copy_changes_sql(is_in_period: Template) -> Template:
