@@ -87,7 +87,7 @@ def split_ad(
 
     pieces = []
     for place, text, separator in fields:
-        phrases = _split(text or "", separator)
+        phrases = _split(text, separator) if text else []
         if not is_exact:
             phrases = [_fix_ocr_errors(phrase) for phrase in phrases]
         pieces += [Piece(phrase, place, is_exact, whole_text) for phrase in phrases]

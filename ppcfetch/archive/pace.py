@@ -225,7 +225,7 @@ def read_pace(
         FROM facts
         WHERE name = 'pace'
     """
-    row = run_sql(connection, limits_and_outage).one_or_none()
+    row = run_sql(connection, limits_and_outage, plan_once=True).one_or_none()
     if row is None:
         return Pace()
     now = row.now

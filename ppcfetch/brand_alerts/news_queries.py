@@ -113,7 +113,8 @@ def _spans_sql(spans: Mapping[int, EventFilter]) -> Template:
     return t"""
         SELECT alert_id,
             coalesce(after_position, 0) AS after_position,
-            coalesce(last_position, last_position()) AS last_position,
+            -- The subquery runs once. A bare call would be repeated for every stored ad.
+            coalesce(last_position, (SELECT last_position())) AS last_position,
             -- A suspect that was found only by correcting OCR is not news, so its `said_at` is set
             -- to the epoch (1970). Only a span with no start at all includes that time.
             coalesce(

@@ -198,15 +198,13 @@ def _largest_advertiser(row: Row[Any]) -> str | None:
     return advertiser_id
 
 
-def without_unlisted(connection: Connection, domains: Collection[str]) -> Sequence[DomainName]:
-    """Filter out the domains that an operator has unlisted."""
-    unlisted = _read_unlisted(connection, domains)
-    return [DomainName(domain) for domain in domains if domain not in unlisted]
-
-
 def is_any_unlisted(connection: Connection, domains: Collection[str]) -> bool:
     """Return whether an operator has unlisted any of the domains."""
-    return bool(_read_unlisted(connection, domains))
+    names = list(domains)
+    query = t"""
+        SELECT EXISTS (SELECT FROM unlisted_domains WHERE domain = ANY(CAST({names} AS text[])))
+    """
+    return bool(run_sql(connection, query, plan_once=True).scalar())
 
 
 def awaits_count(connection: Connection, domains: Collection[str]) -> bool:
@@ -222,9 +220,3 @@ def awaits_count(connection: Connection, domains: Collection[str]) -> bool:
         )
     """
     return bool(run_sql(connection, query).scalar())
-
-
-def _read_unlisted(connection: Connection, domains: Collection[str]) -> set[str]:
-    names = list(domains)
-    query = t"SELECT domain FROM unlisted_domains WHERE domain = ANY(CAST({names} AS text[]))"
-    return set(run_sql(connection, query).scalars())

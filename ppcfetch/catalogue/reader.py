@@ -6,6 +6,7 @@ ads.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
 from typing import Concatenate, overload
@@ -44,6 +45,22 @@ _EXACT_COUNT_LIMIT = 50_000
 """Tables with fewer rows are counted exactly."""
 
 
+class Read:
+    """Like `Catalogue.read`, but every call uses the same open snapshot."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+
+    def __call__[**P, R](
+        self,
+        query_function: Callable[Concatenate[Connection, P], R],
+        *args: P.args,
+        **kwargs: P.kwargs,
+    ) -> R:
+        """Run a query function: `read(f, x)` returns `f(connection, x)`."""
+        return query_function(self._connection, *args, **kwargs)
+
+
 class Catalogue:
     """Read-only queries. Each call uses one database snapshot, so its numbers are consistent.
 
@@ -68,6 +85,16 @@ class Catalogue:
         """Run a query function in one snapshot: `read(f, x)` returns `f(connection, x)`."""
         with snapshot(self._engine) as connection:
             return query_function(connection, *args, **kwargs)
+
+    @contextmanager
+    def snapshot(self) -> Iterator[Read]:
+        """Open one snapshot for several query functions, which then share the facts they read.
+
+        Call no service inside the block. If every thread waited for a second connection, the pool
+        would have none to give.
+        """
+        with snapshot(self._engine) as connection:
+            yield Read(connection)
 
     def domain_page(self, query: DomainQuery, *, outlined: bool = False) -> DomainPage:
         """Return the data for a domain's page, with the newest ads that match the query.

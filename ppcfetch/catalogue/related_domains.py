@@ -5,7 +5,6 @@ from collections.abc import Collection, Iterable, Sequence
 
 from sqlalchemy import Connection
 
-from ppcfetch.catalogue.domain_index import without_unlisted
 from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -30,15 +29,18 @@ def read_related_domains(
     Unlisted domains are left out. An advertiser that is marked as "somebody else" adds no domain,
     and neither does one whose name is hidden, because its domains could give the name away.
     """
-    ids = [advertiser.advertiser_id for advertiser in advertisers]
-    query = t"""
-        SELECT advertiser_id FROM advertisers
-        WHERE advertiser_id = ANY(CAST({ids} AS text[])) AND hidden
-    """
-    hidden_ids = set(run_sql(connection, query, plan_once=True).scalars())
+    # Hiding a name deletes it, so only an advertiser without a name can be hidden.
+    nameless_ids = [advertiser.advertiser_id for advertiser in advertisers if not advertiser.name]
+    hidden_ids: set[str] = set()
+    if nameless_ids:
+        query = t"""
+            SELECT advertiser_id FROM advertisers
+            WHERE advertiser_id = ANY(CAST({nameless_ids} AS text[])) AND hidden
+        """
+        hidden_ids = set(run_sql(connection, query, plan_once=True).scalars())
     ranked = rank_other_domains(
         advertiser
         for advertiser in advertisers
         if advertiser.verdict is not Verdict.OTHER and advertiser.advertiser_id not in hidden_ids
     )
-    return without_unlisted(connection, [domain.name for domain, _count in ranked])
+    return [domain for domain, _count in ranked]

@@ -30,7 +30,7 @@ def read_transcriber(connection: Connection) -> Transcriber | None:
             AS heartbeat (engine text, seconds float, at timestamptz)
         WHERE at >= clock_timestamp() - CAST({_HEARTBEAT_TIMEOUT} AS interval)
     """
-    heartbeat = run_sql(connection, query).one_or_none()
+    heartbeat = run_sql(connection, query, plan_once=True).one_or_none()
     if heartbeat is None:
         return None
     return Transcriber(heartbeat.engine, timedelta(seconds=heartbeat.seconds_per_picture))

@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, fields
 from datetime import date, datetime, timedelta
 from operator import attrgetter
-from typing import Any, Protocol, Self, override
+from typing import Any, Protocol, Self, dataclass_transform, override
 
 from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
@@ -52,7 +52,17 @@ class BrandFindingNews(Protocol):
         """The URL path of the page with the suspect's ads."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass_transform(frozen_default=True)
+def _record[T](cls: type[T]) -> type[T]:
+    """Make a dataclass that the type checker keeps frozen.
+
+    `frozen=True` would make these large classes several times slower to build, and a page builds
+    hundreds of them.
+    """
+    return dataclass(slots=True, unsafe_hash=True)(cls)
+
+
+@_record
 class Event:
     """One thing that happened to a domain's ads, as loaded for one viewer.
 
@@ -188,7 +198,7 @@ class Event:
         return self.is_side_effect or self.is_uncertain
 
 
-@dataclass(frozen=True, slots=True)
+@_record
 class NewsRow(Event):
     """One item in a list of news: an event, and the related events that were merged into it.
 
@@ -264,7 +274,7 @@ class NewsRow(Event):
         return not (self.latest.is_restoration or self.latest.away_since)
 
 
-@dataclass(frozen=True, slots=True)
+@_record
 class DetailedRow(NewsRow):
     """A news row with the names, phrases and example ads that its sentence needs.
 

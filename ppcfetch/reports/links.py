@@ -205,7 +205,7 @@ def read_linked_reports(
     """
     return {
         (row.list_id, DomainName(row.client), row.first_day, row.last_day): row.is_own
-        for row in run_sql(connection, query)
+        for row in run_sql(connection, query, plan_once=True)
     }
 
 

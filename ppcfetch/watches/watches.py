@@ -75,7 +75,7 @@ class Watches:
             lock_user_limits(connection, user_id)
             lock_against_forgetting(connection, [domain.name])
             added = run_sql(connection, insert).rowcount
-            if not added and not _has_watch(connection, user_id, domain):
+            if not added and not has_watch(connection, user_id, domain):
                 sentence = _("You already watch {} domains, the maximum.")
                 raise NotAllowedNow(sentence.format(number(MAX_WATCHES)))
             if role and not added:
@@ -107,24 +107,6 @@ class Watches:
             delete = t"DELETE FROM watches WHERE user_id = {user_id} AND domain = {domain.name}"
             run_sql(connection, delete)
         cancel_orphans(self._writing, user_id, [domain.name])
-
-    def has(self, user_id: int, domain: DomainName) -> bool:
-        """Return whether a domain is on a user's watchlist."""
-        with translate_db_errors(), self._reading.begin() as connection:
-            return _has_watch(connection, user_id, domain)
-
-    def list_of(self, user_id: int, domain: DomainName) -> tuple[int, str] | None:
-        """Return the ID and name of a list through which a user watches a domain, if any."""
-        query = t"""
-            SELECT lists.id, lists.name FROM ({WATCHED_SQL}) watched
-            JOIN lists ON lists.id = list_id
-            WHERE watched.user_id = {user_id} AND domain = {domain.name} ORDER BY lists.id LIMIT 1
-        """
-        with translate_db_errors(), self._reading.begin() as connection:
-            row = run_sql(connection, query, plan_once=True).first()
-        if row is None:
-            return None
-        return row.id, row.name
 
     def of(self, user_id: int, count: int) -> Sequence[WatchedDomain]:
         """Return the first `count` domains of a user's watchlist, sorted by name."""
@@ -187,6 +169,20 @@ class Watches:
         return WatchCounts(row.watched, row.due if every else None)
 
 
-def _has_watch(connection: Connection, user_id: int, domain: DomainName) -> bool:
+def read_watched_list(
+    connection: Connection, user_id: int, domain: DomainName
+) -> tuple[int, str] | None:
+    """Return the ID and name of a list through which a user watches a domain, if any."""
+    query = t"""
+        SELECT lists.id, lists.name FROM ({WATCHED_SQL}) watched
+        JOIN lists ON lists.id = list_id
+        WHERE watched.user_id = {user_id} AND domain = {domain.name} ORDER BY lists.id LIMIT 1
+    """
+    row = run_sql(connection, query, plan_once=True).first()
+    return (row.id, row.name) if row else None
+
+
+def has_watch(connection: Connection, user_id: int, domain: DomainName) -> bool:
+    """Return whether a domain is on a user's watchlist."""
     query = t"SELECT true FROM watches WHERE user_id = {user_id} AND domain = {domain.name}"
     return bool(run_sql(connection, query, plan_once=True).scalar())

@@ -14,7 +14,6 @@ from ppcfetch.formatting import day, number, plural
 from ppcfetch.lists.roles import Roles, read_rivals
 from ppcfetch.news.queries.history import describe_wording_limit
 from ppcfetch.news.queries.selection import read_tracking_began
-from ppcfetch.reports.facts import read_chart_events
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.period_texts import read_main_offer_texts
 from ppcfetch.verdicts.words import VERDICT_LABELS
@@ -31,7 +30,7 @@ from web.assistants.sentences import (
     never_checked,
     read_news_causes,
 )
-from web.domain_page.latest import latest_news_cards
+from web.domain_page.latest import read_latest_news
 from web.domain_page.reading import read_domain
 from web.domain_page.shares import shares_of
 from web.domain_page.summary import summarize
@@ -119,25 +118,23 @@ def _read_main_offers(domain: DomainName, period: ReportPeriod) -> str | None:
 
 def _describe_news(page: DomainPage) -> list[str]:
     """Return the page's section "Latest", and how far it can be trusted."""
-    read, user_id = services().catalogue.read, require_user().id
-    chart_events = []
-    if page.activity and page.as_of:
-        chart_events = list(read(read_chart_events, [page.domain], page.as_of.day, user_id))
-    cards, omitted_count = latest_news_cards(page, None, user_id, chart_events)
+    user_id = require_user().id
+    with services().catalogue.snapshot() as read:
+        news = read_latest_news(read, page, None, user_id)
+        first_check_day = read(read_tracking_began, [page.domain.name]).get(page.domain.name)
 
     lines = []
-    if cards:
+    if news.cards:
         lines.append("Latest news:")
     elif page.extent.known_until:
         lines.append("Latest news: no entries for the 30 days before its last check.")
-    for card in cards:
+    for card in news.cards:
         lines.append(f"- {describe_news(card.first_day, card.last_day, str(card.line))}")
-    if omitted_count:
-        lines.append(f"- Left out: {number(omitted_count)} more. See its History on the site.")
+    if news.omitted_count:
+        lines.append(f"- Left out: {number(news.omitted_count)} more. See its History on the site.")
 
     active_ads = sum(figures.active for figures in page.figures.values())
     if page.as_of:
-        first_check_day = read(read_tracking_began, [page.domain.name]).get(page.domain.name)
         lines.append(describe_late_start(first_check_day, ReportPeriod.until(page.as_of.day).first))
     lines.append(describe_wording_limit(site().previews, active_ads))
     return lines

@@ -84,7 +84,7 @@ def build_facets(
         category_labels[Shown.RUNNING] = _("Running on {}").format(day(counted_on))
 
     def group(name: str, facet: Facet, labels: Mapping[Any, str], *, is_main: bool) -> FacetGroup:
-        options = _options(page, selection, facet, labels)
+        options = _options(page, selection, facet, labels, is_main=is_main)
         if facet is Facet.PLATFORM and not can_look_up:
             options = [option for option in options if option.count or option.is_on]
         return FacetGroup(name, options, _coverage_note(page, facet), is_main, facet)
@@ -155,7 +155,12 @@ def needs_look_up(page: DomainPage, facet: Facet, placement: str | None) -> bool
 
 
 def _options(
-    page: DomainPage, selection: PageSelection, facet: Facet, labels: Mapping[Any, str]
+    page: DomainPage,
+    selection: PageSelection,
+    facet: Facet,
+    labels: Mapping[Any, str],
+    *,
+    is_main: bool,
 ) -> Sequence[Option]:
     """Return a facet's options, which always include the selected value."""
     selected = _selected_value(selection, facet)
@@ -176,9 +181,11 @@ def _options(
         label = labels.get(value)
         if not label and value == "/":
             label = _HOME_PAGE
+        # A main facet is a drop-down list. Only its selected value needs a link, to remove it.
+        needs_link = value == selected or not is_main
         option = Option(
             label=label or value,
-            url=selection.link(**change_on_click),
+            url=selection.link(**change_on_click) if needs_link else "",
             count=_count_for_option(page, facet, value, category),
             is_on=value == selected,
             value=value,

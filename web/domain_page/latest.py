@@ -10,6 +10,7 @@ from datetime import date
 
 from ppcfetch.catalogue.domain_page import as_of_page
 from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.reader import Read
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
@@ -22,7 +23,8 @@ from ppcfetch.news.queries.timeline import read_latest
 from ppcfetch.news.sentences.descriptions import describe, still_shows
 from ppcfetch.news.sentences.line import EventText
 from ppcfetch.news_kinds import Kind
-from web.http.visitor import services, site
+from ppcfetch.reports.facts import read_chart_events
+from web.http.visitor import site
 
 _MAX_CARDS = 3
 
@@ -45,25 +47,36 @@ class NewsCard:
     """Whether the card is important enough to lead the section."""
 
 
-def is_rival_of(viewer: int | None, domain: DomainName) -> bool:
+@dataclass(frozen=True, slots=True)
+class LatestNews:
+    """What has happened at a domain."""
+
+    chart_events: Sequence[DetailedRow]
+    """The events that are marked on the page's chart."""
+    cards: Sequence[NewsCard] = ()
+    omitted_count: int = 0
+    """How many recent events have no card."""
+
+
+def is_rival_of(read: Read, viewer: int | None, domain: DomainName) -> bool:
     """Return whether a user follows the domain only as a rival, and not as a client.
 
     `viewer` is the user's ID, or None for an anonymous visitor, who follows nothing.
     """
-    return viewer is not None and bool(services().catalogue.read(read_rivals, viewer, [domain]))
+    return viewer is not None and bool(read(read_rivals, viewer, [domain]))
 
 
-def latest_news_cards(
-    page: DomainPage, past_day: date | None, viewer: int | None, chart_events: Sequence[DetailedRow]
-) -> tuple[Sequence[NewsCard], int]:
-    """Return the cards, and the number of events left out.
-
-    `past_day` is the past day being viewed, if any. `chart_events` are marked on its chart.
-    """
+def read_latest_news(
+    read: Read, page: DomainPage, past_day: date | None, viewer: int | None
+) -> LatestNews:
+    """Return the news of a domain's page. `past_day` is the past day being viewed, if any."""
+    chart_events: Sequence[DetailedRow] = ()
     if not page.ads:
-        return (), 0
-    is_rival = is_rival_of(viewer, page.domain)
-    events, omitted = services().catalogue.read(
+        return LatestNews(chart_events)
+    if page.activity and page.as_of:
+        chart_events = read(read_chart_events, [page.domain], page.as_of.day, viewer)
+    is_rival = is_rival_of(read, viewer, page.domain)
+    events, omitted = read(
         read_latest, page, past_day, viewer, marks=chart_events, is_rival=is_rival
     )
     cards = [_event_card(page, event) for event in events]
@@ -71,14 +84,14 @@ def latest_news_cards(
     # If there is room, add a removal of ads, unless a takedown's card already reports one.
     has_takedown = any(event.kind is Kind.TAKEN_DOWN for event in events)
     if len(cards) >= _MAX_CARDS or has_takedown:
-        return cards, omitted
+        return LatestNews(chart_events, cards, omitted)
     removal = _removal_card(page, past_day, chart_events)
     if removal and removal.is_major:
         major_card_count = sum(card.is_major for card in cards)
         cards.insert(major_card_count, removal)
     elif removal:
         cards.append(removal)
-    return cards, omitted
+    return LatestNews(chart_events, cards, omitted)
 
 
 def _removal_card(

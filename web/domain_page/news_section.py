@@ -17,11 +17,11 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.queries.history import describe_wording_limit
-from ppcfetch.reports.facts import Facts, read_chart_events
+from ppcfetch.reports.facts import Facts
 from ppcfetch.reports.period import ReportPeriod
 from web.domain_page.cache import data_version, page_cache
-from web.domain_page.latest import NewsCard, latest_news_cards
-from web.http.visitor import services, site
+from web.domain_page.latest import LatestNews, NewsCard
+from web.http.visitor import site
 from web.rendering.facts import show_facts
 
 
@@ -42,20 +42,15 @@ class NewsSection:
     """A note on how far changes in the ads' texts are followed; may be empty."""
 
 
-def build_news_section(page: DomainPage, past_day: date | None, user_id: int | None) -> NewsSection:
-    """Build the chart and the cards. Their events depend on the user's verdicts on advertisers."""
-    chart_events: Sequence[DetailedRow] = ()
-    if page.activity and page.as_of:
-        read = services().catalogue.read
-        chart_events = read(read_chart_events, [page.domain], page.as_of.day, user_id)
-    chart, chart_notes = _render_chart(page, past_day, chart_events)
-    cards, _omitted = latest_news_cards(page, past_day, user_id, chart_events)
+def build_news_section(page: DomainPage, past_day: date | None, news: LatestNews) -> NewsSection:
+    """Draw the chart, and divide the cards between the top of the page and "Latest"."""
+    chart, chart_notes = _render_chart(page, past_day, news.chart_events)
     active_ads = sum(figures.active for figures in page.figures.values())
     return NewsSection(
         chart=chart,
         chart_notes=chart_notes,
-        warnings=[card for card in cards if card.line.is_warning],
-        latest=[card for card in cards if not card.line.is_warning],
+        warnings=[card for card in news.cards if card.line.is_warning],
+        latest=[card for card in news.cards if not card.line.is_warning],
         history_url=_history_url(page, past_day),
         wording_limit=describe_wording_limit(site().previews, active_ads),
     )

@@ -13,6 +13,7 @@ from math import ceil
 
 from ppcfetch.catalogue.domain_page import read_extra_third_parties, read_recent_payer_ids
 from ppcfetch.catalogue.payers import MAX_OTHER_DOMAINS, PayingAdvertiser, read_domain_advertisers
+from ppcfetch.catalogue.reader import Read
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.formatting import _, day, number, plural
 from ppcfetch.news.grouping.ranking import WARNING_VERDICT
@@ -50,11 +51,11 @@ class PayerPage:
     """The number of advertisers on all pages."""
 
 
-def with_every_warning(page: DomainPage, user_id: int | None) -> DomainPage:
+def with_every_warning(read: Read, page: DomainPage, user_id: int | None) -> DomainPage:
     """Add the "somebody else" advertisers that `page.payers` omits for having too few ads."""
     if page.advertiser_count <= len(page.payers):
         return page
-    others = services().catalogue.read(read_extra_third_parties, page, user_id)
+    others = read(read_extra_third_parties, page, user_id)
     return replace(page, payers=(*page.payers, *as_visible(others)))
 
 

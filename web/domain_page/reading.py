@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from ppcfetch.catalogue.payers import PayingAdvertiser, with_own_verdicts
+from ppcfetch.catalogue.reader import Read
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
 from ppcfetch.verdicts.rule import VerdictBasis
 from web.domain_page.cache import page_cache
@@ -17,9 +18,15 @@ from web.http.visitor import current_user, may_browse, services
 def read_domain(query: DomainQuery, state: DomainPage | None = None) -> DomainPage:
     """Return the page data for this visitor. Pass the domain's `state` if it was just read."""
     page = page_cache().page(query, state)
+    with services().catalogue.snapshot() as read:
+        return for_visitor(read, page)
+
+
+def for_visitor(read: Read, page: DomainPage) -> DomainPage:
+    """Adapt the page data that everybody shares to this visitor."""
     user = current_user()
     if user and page.payers:
-        payers = services().catalogue.read(with_own_verdicts, page.domain, page.payers, user.id)
+        payers = read(with_own_verdicts, page.domain, page.payers, user.id)
         page = replace(page, payers=tuple(payers))
     if may_browse():
         return page

@@ -19,15 +19,18 @@ from ppcfetch.accounts.users import User
 from ppcfetch.catalogue.domain_index import read_busiest_listed, read_index_rows
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.payers import disambiguated_names
+from ppcfetch.catalogue.reader import Read
 from ppcfetch.catalogue.related_domains import read_related_domains
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
 from ppcfetch.verdicts.words import VERDICT_LABELS
+from ppcfetch.watches.watches import has_watch, read_watched_list
 from web.domain_page.bar import FreshnessBar
 from web.domain_page.cache import data_version, page_cache
 from web.domain_page.gallery import build_gallery, build_tabs, cached_tabs
+from web.domain_page.latest import read_latest_news
 from web.domain_page.news_section import build_news_section
 from web.domain_page.paid_domains import PaidDomains, build_paid_domains
 from web.domain_page.payers import (
@@ -39,7 +42,7 @@ from web.domain_page.payers import (
 )
 from web.domain_page.polling import page_content_hash, page_poll_interval, progress_hash
 from web.domain_page.positions import keep_positions
-from web.domain_page.reading import read_domain
+from web.domain_page.reading import for_visitor
 from web.domain_page.selection import Order, PageSection, PageSelection
 from web.domain_page.shares import shares_of
 from web.domain_page.summary import summarize, summary_html
@@ -49,6 +52,7 @@ from web.domain_page.wordings import MAX_TAB_ITEMS
 from web.http import flash
 from web.http.visitor import cookie, current_user, may_browse, services, site
 from web.rendering.costs import cost_of_watch
+from web.rendering.next_check import next_check_of_page
 from web.rendering.template_globals import is_quiet
 
 _MAX_SUGGESTIONS = 3
@@ -74,7 +78,8 @@ class Watching:
     is_direct: bool = False
     """Whether the user watches the domain by itself."""
     via_list: tuple[int, str] | None = None
-    """The ID and name of a watched list that contains the domain."""
+    """The ID and name of a watched list that contains the domain, unless `is_direct`."""
+    next_check: str = ""
     cost: str = ""
 
 
@@ -92,13 +97,13 @@ def render_page(state: DomainPage, selection: PageSelection) -> bytes:
     is_personal = current_user() or cookie(flash.COOKIE) or "HX-Request" in request.headers
     # An advertiser's page also changes with the checks of its domains.
     if is_personal or not state.ads or state.domain.advertiser_id:
-        return _render(read_domain(selection.query, state), selection).encode()
+        return _render(page_cache().page(selection.query, state), selection).encode()
 
     cache = page_cache().html
     key = (request.root_url, request.query_string, selection, request.cookies.get("theme"))
     html = cache.get(key, _html_version(state))
     if html is None:
-        page = read_domain(selection.query, state)
+        page = page_cache().page(selection.query, state)
         html = _render(page, selection).encode()
         if not g.get("is_private"):  # Set if `visitor.keep_private` was called.
             cache.put(key, _html_version(page), html, weight=len(html))
@@ -107,7 +112,7 @@ def render_page(state: DomainPage, selection: PageSelection) -> bytes:
 
 def render_update(selection: PageSelection) -> str:
     """Render an update for an open page, keeping the rows on screen in their order."""
-    return _render(read_domain(selection.query), selection, is_update=True)
+    return _render(page_cache().page(selection.query), selection, is_update=True)
 
 
 def render_bar(state: DomainPage, selection: PageSelection, *, awaits_previews: bool) -> str:
@@ -144,15 +149,22 @@ def _with_default_view(
     if not running_ads or running_ads.total:
         return page, selection
     all_ads = replace(selection.query, shown=Shown.ALL)
-    return read_domain(all_ads, page), replace(selection, query=all_ads, order=Order.LAST)
+    return page_cache().page(all_ads, page), replace(selection, query=all_ads, order=Order.LAST)
 
 
 def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = False) -> str:
-    """Build every section and render the page."""
+    """Adapt the shared page data to the visitor, build every section and render the page."""
     page, selection = _with_default_view(page, selection)
     user = current_user()
     user_id = user.id if user else None
-    page = with_every_warning(page, user_id)
+    with services().catalogue.snapshot() as read:
+        page = for_visitor(read, page)
+        page = with_every_warning(read, page, user_id)
+        latest_news = read_latest_news(read, page, selection.query.on, user_id)
+        related_domains = _related_domains(read, page)
+        watching = _watching(read, page, user)
+    if user and not (watching.is_direct or watching.via_list):
+        watching = Watching(cost=cost_of_watch([page.domain]))
 
     if is_update:
         advertisers = _advertiser_table(page, selection, user_id, _ids_on_screen("payers"))
@@ -167,7 +179,7 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
     is_sorted = (
         advertisers.is_sorted and are_domains_sorted and wordings.is_sorted and cards.is_sorted
     )
-    news = build_news_section(page, selection.query.on, user_id)
+    news = build_news_section(page, selection.query.on, latest_news)
 
     card_ads = [card.representative for card in cards.cards]
     preview_form = reading_form(page, card_ads, page.matches.ads)
@@ -203,13 +215,13 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
             stale_window=site().stale_window,
             only_country=site().only_country,
         ),
-        watching=_watching(page, user),
+        watching=watching,
         bar=_restrict_auto_submit(bar, selection),
         polling=_polling(page, bar, selection, awaits_previews=preview_form is not None),
         withdrawal_notice=withdrawal_notice(bar),
         news=news,
         shares=shares_of(page, is_signed_in=user is not None),
-        related_domains=_related_domains(page),
+        related_domains=related_domains,
         advertiser_table=advertisers,
         paid=paid_domains,
         gallery=build_gallery(page, selection, is_signed_in=user is not None),
@@ -292,14 +304,14 @@ def _domain_table(
     return replace(table, rows=rows), rows == sorted_rows
 
 
-def _watching(page: DomainPage, user: User | None) -> Watching:
+def _watching(read: Read, page: DomainPage, user: User | None) -> Watching:
     if user is None:
         return Watching()
-    is_direct = services().watches.has(user.id, page.domain)
-    via_list = services().watches.list_of(user.id, page.domain)
-    if is_direct or via_list:
-        return Watching(is_direct, via_list)
-    return Watching(cost=cost_of_watch([page.domain]))
+    if read(has_watch, user.id, page.domain):
+        return Watching(is_direct=True, next_check=next_check_of_page(read, page))
+    if via_list := read(read_watched_list, user.id, page.domain):
+        return Watching(via_list=via_list, next_check=next_check_of_page(read, page))
+    return Watching()
 
 
 def _description(page: DomainPage, selection: PageSelection) -> str:
@@ -313,12 +325,12 @@ def _description(page: DomainPage, selection: PageSelection) -> str:
     )
 
 
-def _related_domains(page: DomainPage) -> Sequence[DomainName]:
-    """Return the advertisers' other domains, unless `read_domain` hid them from this visitor."""
+def _related_domains(read: Read, page: DomainPage) -> Sequence[DomainName]:
+    """Return the advertisers' other domains, unless `for_visitor` hid them from this visitor."""
     advertisers = [payer for payer in page.payers if payer.elsewhere]
     if not advertisers or page.domain.advertiser_id:
         return ()
-    return services().catalogue.read(read_related_domains, advertisers)
+    return read(read_related_domains, advertisers)
 
 
 def _busiest_domains(page: DomainPage) -> Sequence[object]:

@@ -21,7 +21,7 @@ from web.http.visitor import current_user, services, site
 
 def render_history(domain: DomainName) -> Response:
     """Render the events of the URL's date range, by default 30 days. Raises: NotFound."""
-    state, read = services().catalogue.state(domain), services().catalogue.read
+    state = services().catalogue.state(domain)
     if not state.is_looked_up:
         raise NotFound(f"nobody has looked up {domain} yet")
     problem = None
@@ -34,9 +34,12 @@ def render_history(domain: DomainName) -> Response:
     user = current_user()
     viewer = user.id if user else None
     page = request.args.get("page", 1, type=int)
-    timeline = read(
-        read_timeline, domain, period, viewer, page=page, is_rival=is_rival_of(viewer, domain)
-    )
+    with services().catalogue.snapshot() as read:
+        is_rival = is_rival_of(read, viewer, domain)
+        timeline = read(read_timeline, domain, period, viewer, page=page, is_rival=is_rival)
+        news_limits = read(read_news_limits, [domain.name], first_day, period.last or date.max)
+        check_events = read(read_check_events, state)
+        first_complete_id = read(read_first_complete_id, domain)
 
     def history_url(first: date | None, last: date | None, page: int | None = None) -> str:
         days = {"from": first, "to": last}
@@ -55,14 +58,12 @@ def render_history(domain: DomainName) -> Response:
         period=period,
         problem=problem,
         timeline=timeline,
-        news_limits=read(read_news_limits, [domain.name], first_day, period.last or date.max),
+        news_limits=news_limits,
         wording_limit=describe_wording_limit(site().previews, timeline.active),
         page_link=lambda page: history_url(period.first, period.last, page),
         earlier=earlier_url,
         later=later_url,
-        checks=check_rows(
-            state, viewer, read(read_check_events, state), read(read_first_complete_id, domain)
-        ),
+        checks=check_rows(state, viewer, check_events, first_complete_id),
     )
     if problem:
         return make_response(html, HTTPStatus.BAD_REQUEST)

@@ -8,11 +8,12 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
+from ppcfetch.catalogue.reader import Read
 from ppcfetch.days import RollingPeriod
 from ppcfetch.formatting import _
 from ppcfetch.lists.due_reports import DueClient, due_periods, read_due_clients
 from ppcfetch.reports.links import read_linked_reports
-from web.http.visitor import require_user, services
+from web.http.visitor import require_user
 from web.lists.periods import user_local_date
 
 _LABELS = {
@@ -49,9 +50,11 @@ class DueSection:
     has_more: bool
 
 
-def read_due_section(list_id: int | None, lists_with_news: Collection[int | None]) -> DueSection:
+def read_due_section(
+    read: Read, list_id: int | None, lists_with_news: Collection[int | None]
+) -> DueSection:
     """Return the due reports of one list, or else of all lists whose news the user gets."""
-    read, user_id, today = services().catalogue.read, require_user().id, user_local_date()
+    user_id, today = require_user().id, user_local_date()
     clients, has_more = read(read_due_clients, user_id, list_id)
     if not clients:
         return DueSection({}, (), has_more=False)

@@ -22,8 +22,13 @@ _COOKIE_PATTERN = re.compile(r"([0-9]{1,9})\.([0-9]{1,9})")
 def count_pending_reviews(rows: int = 0) -> PendingDecisions:
     """Query the pending reviews, with up to `rows` rows, and cache the counts for the menu."""
     pending = services().catalogue.read(read_pending_decisions, require_user().id, rows)
-    g.waiting = pending
+    cache_for_menu(pending)
     return pending
+
+
+def cache_for_menu(pending: PendingDecisions) -> None:
+    """Make this page's menu, and the cookie, show counts that were just read."""
+    g.waiting = pending
 
 
 def menu_counts() -> PendingDecisions:

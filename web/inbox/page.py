@@ -14,6 +14,7 @@ from datetime import datetime
 from flask import render_template, request, url_for
 
 from ppcfetch.brand_alerts.alerts import read_full_alerts
+from ppcfetch.catalogue.reader import Read
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.checks.billing.user_limits import pages_read
 from ppcfetch.days import archive_day
@@ -21,6 +22,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.inbox import decisions
 from ppcfetch.inbox.followed import FollowedDomains, read_domains, read_followed_domains
 from ppcfetch.inbox.news import limit_unread, read_inbox_news
+from ppcfetch.inbox.waiting import read_pending_decisions
 from ppcfetch.lists.grouping import read_checked_lists
 from ppcfetch.lists.roles import read_rivals
 from ppcfetch.notifications.subscriptions import describe_frequency
@@ -34,10 +36,11 @@ from ppcfetch.watches.lateness.stoppages import read_stoppages
 from ppcfetch.watches.paused import read_paused
 from ppcfetch.watches.visits import Visit
 from ppcfetch.watches.watch_list import read_look_ups, read_news_start
+from ppcfetch.watches.watches import WatchedDomain
 from web.http.long_lists import open_list, wait_if_many
 from web.http.visitor import is_guest, require_user, services, site
 from web.inbox.due_reports import read_due_section
-from web.inbox.menu import count_pending_reviews
+from web.inbox.menu import cache_for_menu, count_pending_reviews
 from web.inbox.messages import problem_of
 from web.inbox.news_section import (
     MAX_NEWLY_TRACKED,
@@ -65,40 +68,66 @@ def show() -> str:
     review_limit = INBOX_REVIEW_ROWS
     if expanded == "decisions":
         review_limit = decisions.REVIEW_PAGE_SIZE
-    reviews = count_pending_reviews(review_limit)
     if rows.is_htmx_request():  # The page's script is reloading only the companies to review.
+        reviews = count_pending_reviews(review_limit)
         return render_template(
             "inbox/update.html", reviews=reviews, expanded=expanded, is_update=True
         )
 
-    # The news, of all followed domains or of the one list that the URL names.
     user_id = require_user().id
-    read = services().catalogue.read  # `read(f, ...)` calls `f(connection, ...)`.
     visit = _record_visit(user_id)
     selection = parse_news_selection(visit)
-    since = news_start_time(visit)
-    now = read(read_now)
-    today = archive_day(now)
     chosen_list = None
     if selection.list_id:
         chosen_list = open_list(selection.list_id, user_id)
-    followed = read(read_followed_domains, user_id, since, now - site().stale_window)
-    wait_if_many(followed.count, user_id)
-    if is_unread_selected(selection) and not wants_all_counted():
-        # After a long absence, counting every new ad would make the page slow.
-        selection = read(limit_unread, user_id, followed.domains, selection, since=since)
-    news = read(read_inbox_news, user_id, followed.domains, selection)
-    shown_domains = followed.domains
-    if chosen_list:
-        shown_domains = read(read_domains, user_id, chosen_list.id)
-    watch_context, watch_domains = _read_watch_section(user_id, is_expanded=expanded == "watched")
+    with services().catalogue.snapshot() as read:
+        since = read(read_news_start, chosen_day(), visit.before)
+        now = read(read_now)
+        followed = read(read_followed_domains, user_id, since, now - site().stale_window)
+    today = archive_day(now)
+    wait_if_many(followed.count, user_id)  # A waiting request must not hold a connection.
 
-    # Checks that have not run: first checks whose cost needs the user's agreement, and late ones.
+    watch_limit = EXPANDED_WATCH_ROWS if expanded == "watched" else WATCH_ROWS
+    watched = services().watches.of(user_id, watch_limit + 1)  # An extra row reveals "more".
+    # First checks that have not run, because their cost needs the user's agreement.
     agreement_form = checks_awaiting_agreement()
     awaiting_agreement = []
     if agreement_form:
         awaiting_agreement = [check.domain for check in agreement_form.checks]
-    overdue = _explain_overdue_checks(user_id, followed)
+
+    with services().catalogue.snapshot() as read:
+        reviews = read(read_pending_decisions, user_id, review_limit)
+        cache_for_menu(reviews)
+
+        # The news, of all followed domains or of the one list that the URL names.
+        if is_unread_selected(selection) and not wants_all_counted():
+            # After a long absence, counting every new ad would make the page slow.
+            selection = read(limit_unread, user_id, followed.domains, selection, since=since)
+        news = read(read_inbox_news, user_id, followed.domains, selection)
+        shown_domains = followed.domains
+        if chosen_list:
+            shown_domains = read(read_domains, user_id, chosen_list.id)
+        news_limits = read(read_news_limits, shown_domains, since.date(), today)
+        lists_with_news = {news_list.list_id for news_list in news.lists}
+        due = read_due_section(read, selection.list_id or None, lists_with_news)
+
+        watch_context, watch_domains = _read_watch_section(read, watched, watch_limit)
+        account_context = _read_account(read, user_id, followed)
+        overdue = _explain_overdue_checks(read, user_id, followed)
+        paused = []
+        if is_guest():
+            paused = [DomainName(name) for name in read(read_paused, user_id)]
+
+        # One query reads the display name of every domain that the sections mention.
+        mentioned_domains = [
+            *paused,
+            *(event.domain for event in news.tracking_starts[:MAX_NEWLY_TRACKED]),
+            *(failure.domain for failure in followed.failures),
+            *watch_domains,
+            *awaiting_agreement,
+            *followed.unchecked_names,
+        ]
+        titles = read(read_titles, mentioned_domains)
 
     busiest = None
     if selection.page == 1 and expanded != "decisions":
@@ -109,21 +138,6 @@ def show() -> str:
             partly_read=followed.partly_read,
             explained=_explained_domains(awaiting_agreement, overdue),
         )
-    lists_with_news = {news_list.list_id for news_list in news.lists}
-    due = read_due_section(selection.list_id or None, lists_with_news)
-    paused = []
-    if is_guest():
-        paused = [DomainName(name) for name in read(read_paused, user_id)]
-
-    # One query reads the display name of every domain that the sections mention.
-    mentioned_domains = [
-        *paused,
-        *(event.domain for event in news.tracking_starts[:MAX_NEWLY_TRACKED]),
-        *(failure.domain for failure in followed.failures),
-        *watch_domains,
-        *awaiting_agreement,
-        *followed.unchecked_names,
-    ]
     return render_template(
         "inbox/page.html",
         now=now,
@@ -138,14 +152,15 @@ def show() -> str:
         news=news,
         selection=selection,
         chosen_list=chosen_list,
-        news_limits=read(read_news_limits, shown_domains, since.date(), today),
-        titles=read(read_titles, mentioned_domains),
+        news_limits=news_limits,
+        titles=titles,
         feed=visit.feed,
         csv_url=url_for("watch_list.download", since=selection.span.first_day),
         start_days=start_day_choices(since, visit.before, now),
         examples=[DomainName(example) for example in site().examples],
         **watch_context,
-        **_account_context(user_id, followed),
+        **account_context,
+        subscriptions=services().subscriptions.of(user_id),
         news_section=build_news_section(news, followed, selection, since=since, now=now),
         **news_functions(selection, today),
     )
@@ -167,12 +182,10 @@ def news_start_time(visit: Visit) -> datetime:
 
 
 def _read_watch_section(
-    user_id: int, *, is_expanded: bool
+    read: Read, watched: Sequence[WatchedDomain], watch_limit: int
 ) -> tuple[dict[str, object], list[DomainName]]:
     """Return the template variables of the watchlist section, and the domains that it names."""
-    read = services().catalogue.read
-    watch_limit = EXPANDED_WATCH_ROWS if is_expanded else WATCH_ROWS
-    watched = services().watches.of(user_id, watch_limit + 1)  # An extra row reveals "more".
+    user_id = require_user().id
     watched_lists = read(read_checked_lists, user_id, watch_limit + 1)
     look_ups = read(read_look_ups, user_id)  # Domains that the user has checked by hand.
     domains = [watch.domain for watch in watched]
@@ -187,14 +200,12 @@ def _read_watch_section(
     return context, domains + [look_up.domain for look_up in look_ups]
 
 
-def _account_context(user_id: int, followed: FollowedDomains) -> dict[str, object]:
+def _read_account(read: Read, user_id: int, followed: FollowedDomains) -> dict[str, object]:
     """Return the template variables about the user's notifications, limits and halted checks."""
-    read = services().catalogue.read
     stoppage_sentences = read(read_stoppages, user_id, follows=bool(followed.count))
     cost_warning = ""  # It names the watched domains that have grown, and so cost more to check.
     if site().source.is_billed:
         cost_warning = read(read_growth, user_id)
-    subscriptions = services().subscriptions.of(user_id)
     full_alerts = read(read_full_alerts, user_id)
     daily_page_limit = site().pages_per_day
     pages_used = 0
@@ -203,7 +214,6 @@ def _account_context(user_id: int, followed: FollowedDomains) -> dict[str, objec
     return {
         "stoppages": stoppage_sentences,
         "cost_warning": cost_warning,
-        "subscriptions": subscriptions,
         "describe_frequency": describe_frequency,
         "problem_of": problem_of,
         "sends_mail": site().sends_mail,
@@ -213,9 +223,11 @@ def _account_context(user_id: int, followed: FollowedDomains) -> dict[str, objec
     }
 
 
-def _explain_overdue_checks(user_id: int, followed: FollowedDomains) -> Sequence[Stoppage]:
+def _explain_overdue_checks(
+    read: Read, user_id: int, followed: FollowedDomains
+) -> Sequence[Stoppage]:
     """Return the watches whose checks are overdue, grouped by the reason."""
-    read, interval = services().catalogue.read, site().schedule_every
+    interval = site().schedule_every
     # Skip the query for late checks if every domain was checked recently.
     if followed.longest_unchecked <= 2 * min(interval or DAY, DAY):
         return []

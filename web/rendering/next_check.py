@@ -3,6 +3,7 @@
 from collections.abc import Collection
 from dataclasses import replace
 
+from ppcfetch.catalogue.reader import Read
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.checks.billing.user_limits import read_used_up_until
 from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
@@ -26,18 +27,19 @@ def next_check(domains: Collection[DomainName | str] | None = None) -> str:
     names = None
     if domains is not None:
         names = [DomainName(str(domain)) for domain in domains]
-    upcoming = services().catalogue.read(read_next_check, user.id, site().schedule_every, names)
-    if upcoming is None:
-        return ""
-    return _within_allowance(upcoming, user.id).sentence
+    with services().catalogue.snapshot() as read:
+        upcoming = read(read_next_check, user.id, site().schedule_every, names)
+        if upcoming is None:
+            return ""
+        return _within_allowance(read, upcoming, user.id).sentence
 
 
-def next_check_of_page(page: DomainPage) -> str:
+def next_check_of_page(read: Read, page: DomainPage) -> str:
     """Describe the next check on a watched domain's page.
 
     The note about an out-of-order archive listing is omitted, because the page's status bar has it.
     """
-    user_id, interval, read = require_user().id, site().schedule_every, services().catalogue.read
+    user_id, interval = require_user().id, site().schedule_every
     upcoming = read(read_next_check, user_id, interval, [page.domain])
     if upcoming and upcoming.partly_read:
         reasons = read(read_waiting_reasons, user_id, [page.domain], interval)
@@ -45,7 +47,7 @@ def next_check_of_page(page: DomainPage) -> str:
             return f"{reason} {upcoming.slowed}".strip()
     if upcoming is None:
         return NEVER
-    delayed = _within_allowance(upcoming, user_id)
+    delayed = _within_allowance(read, upcoming, user_id)
     if delayed != upcoming and page.freshness.is_stale(page.now, site().stale_window):
         # The page's status bar already gives the time.
         delayed = replace(upcoming, at=upcoming.now, is_all_waiting=True)
@@ -54,7 +56,7 @@ def next_check_of_page(page: DomainPage) -> str:
 
 def next_check_of_list(domain_list: UserDomainList) -> str:
     """Describe a list's next check, by the faster of the user's and the owner's schedule."""
-    user, read = current_user(), services().catalogue.read
+    user = current_user()
     # Each schedule is (user ID, interval of watches). None leaves only the lists' own intervals.
     schedules = []
     if user and domain_list.watched:
@@ -66,23 +68,24 @@ def next_check_of_list(domain_list: UserDomainList) -> str:
         schedules.append((domain_list.user_id, None))
     if not schedules:
         return NEVER
-    if read(read_any_pause, Pool.BULK) is not None:
-        return _("Automatic checks are paused.")
-    domains = read(domains_of_list, domain_list.id)
     upcoming = []
-    for user_id, interval in schedules:
-        if check := read(read_next_check, user_id, interval, domains):
-            upcoming.append(_within_allowance(check, user_id))
+    with services().catalogue.snapshot() as read:
+        if read(read_any_pause, Pool.BULK) is not None:
+            return _("Automatic checks are paused.")
+        domains = read(domains_of_list, domain_list.id)
+        for user_id, interval in schedules:
+            if check := read(read_next_check, user_id, interval, domains):
+                upcoming.append(_within_allowance(read, check, user_id))
     fastest = min(upcoming, key=lambda check: check.longest, default=None)
     return fastest.sentence if fastest else NEVER
 
 
-def _within_allowance(upcoming: NextCheck, user_id: int) -> NextCheck:
+def _within_allowance(read: Read, upcoming: NextCheck, user_id: int) -> NextCheck:
     """Delay the next check until the user's daily allowance has pages again."""
     per_day = site().pages_per_day
     if not per_day:
         return upcoming
-    used_up_until = services().catalogue.read(read_used_up_until, user_id, per_day)
+    used_up_until = read(read_used_up_until, user_id, per_day)
     if not used_up_until:
         return upcoming
     return replace(upcoming, at=max(upcoming.at, used_up_until))

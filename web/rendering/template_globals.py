@@ -4,9 +4,12 @@ The app calls `install` at start-up. "The archive" is Google's public ad archive
 "source" is how it is read: directly, or through a paid provider such as SerpApi.
 """
 
+from collections.abc import MutableMapping
 from datetime import datetime
+from typing import Any, override
 
 from flask import Flask, current_app, request
+from flask.templating import Environment
 from jinja2 import StrictUndefined
 
 from ppcfetch.ad_volume.comparison_sentences import LATE_ADS_NOTE
@@ -67,7 +70,7 @@ from web.rendering.formatting import (
     time_tag,
     video_address,
 )
-from web.rendering.next_check import next_check, next_check_of_list, next_check_of_page
+from web.rendering.next_check import next_check, next_check_of_list
 from web.rendering.outsiders import outsiders_refusal
 
 ARCHIVE = _("Google’s public ad archive (the Ads Transparency Center)")
@@ -75,8 +78,16 @@ EMULATOR = _("an emulator of Google’s public ad archive (the Ads Transparency 
 THEMES = frozenset({"light", "dark"})
 
 
+class _Environment(Environment):
+    @override
+    def make_globals(self, d: MutableMapping[str, Any] | None) -> MutableMapping[str, Any]:
+        """Give templates the plain globals. Jinja's ChainMap is slow to copy at every import."""
+        return super().make_globals(d) if d else self.globals
+
+
 def install(app: Flask) -> None:
     """Configure Jinja, and add translations, global helpers and the per-request context."""
+    app.jinja_environment = _Environment
     app.jinja_env.trim_blocks = True
     app.jinja_env.undefined = StrictUndefined
     app.jinja_env.add_extension("jinja2.ext.i18n")
@@ -116,7 +127,6 @@ def install(app: Flask) -> None:
         name_or=name_or,
         next_check=next_check,
         next_check_of_list=next_check_of_list,
-        next_check_of_page=next_check_of_page,
         no_ads_label=_no_ads_label,
         no_ads_note=lambda: no_ads_note(site().only_country),
         look_up_wait=describe_request_wait,

@@ -12,7 +12,7 @@ up to nearly everything, and leave nothing for users' own look-ups in the last d
 The look-ups of *outsiders*, the users outside the team, have a limit too; see `billing.outsiders`.
 """
 
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, time, timedelta
 from enum import StrEnum
 from hashlib import sha256
@@ -193,15 +193,17 @@ def read_quota(connection: Connection) -> Quota | None:
     """Return the current quota, or None if the workers use no provider."""
     # The table has one row while a provider is in use, and otherwise none.
     query = t"""
-        SELECT *, clock_timestamp() AS now,
+        SELECT clock_timestamp() AS now, source, searches_left, reported_left, per_month, per_hour,
+            renews_on, ends_at, left_at_start, automatic, refusal, refused_until, began_at,
+            renews_early,
             (SELECT value FROM facts WHERE name = 'account error') AS poll_error,
             {_OUTSIDERS_SQL} AS outsiders
         FROM quota
     """
-    row = run_sql(connection, query).one_or_none()
+    row = run_sql(connection, query, plan_once=True).one_or_none()
     if row is None:
         return None
-    return Quota(**{field.name: getattr(row, field.name) for field in fields(Quota)})
+    return Quota(**row._asdict())
 
 
 def choose_provider(connection: Connection, source: str | None, key: str | None = None) -> bool:

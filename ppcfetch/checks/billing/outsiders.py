@@ -33,7 +33,7 @@ def limits_outsiders(connection: Connection, per_day: int | None) -> bool:
 def is_limited_outsider(connection: Connection, user_id: int | None, per_day: int | None) -> bool:
     """Return whether this limit applies to a user. It does to a deleted user, and to None."""
     query = t"SELECT {_limits_outsiders_sql(per_day)} AND NOT {is_in_team(t'{user_id}')}"
-    return bool(run_sql(connection, query).scalar())
+    return bool(run_sql(connection, query, plan_once=True).scalar())
 
 
 def describe_outsiders_limit(

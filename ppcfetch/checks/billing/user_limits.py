@@ -215,7 +215,7 @@ def _count_active_checks(connection: Connection, user_id: int) -> int:
             -- The user cannot end a wait for the limit of another payer.
             AND {_waits_for_other_payer_sql(user_id)} IS NOT true
     """
-    count: int = run_sql(connection, count_checks).scalar_one()
+    count: int = run_sql(connection, count_checks, plan_once=True).scalar_one()
     return count
 
 

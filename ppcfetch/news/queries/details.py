@@ -104,7 +104,8 @@ def read_ads_by_key(connection: Connection, keys: Collection[AdKey]) -> Mapping[
         return {}
     domains, advertisers, creatives = map(list, zip(*keys, strict=True))
     query = t"""
-        SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
+        SELECT {STORED_AD_COLUMNS}, {CONTENT_COLUMNS},
+            (SELECT name FROM advertisers WHERE advertiser_id = selected.advertiser_id)
         FROM unnest(
             CAST({domains} AS text[]), CAST({advertisers} AS text[]), CAST({creatives} AS text[])
         ) AS asked (domain, advertiser_id, creative_id)
@@ -116,7 +117,6 @@ def read_ads_by_key(connection: Connection, keys: Collection[AdKey]) -> Mapping[
                 AND creative_id = asked.creative_id
             OFFSET 0  -- Keeps one index look-up per key.
         ) selected
-        LEFT JOIN advertisers ON advertisers.advertiser_id = selected.advertiser_id
         {JOIN_CONTENT_SQL}
     """
     ads = stored_ads(run_sql(connection, query, plan_once=True).all())

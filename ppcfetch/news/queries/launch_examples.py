@@ -30,14 +30,15 @@ def shared_words(ads: Sequence[StoredAd], brand: str, fraction: float) -> str:
     excerpt: "Winter Sale: Sofas" and "Winter Sale: Beds" share "Winter Sale…".
     """
     ad_texts = [ad.content.words for ad in ads]
-    headlines = [split_ad(text.headline, None, (), is_exact=True) for text in ad_texts]
-    descriptions = [split_ad(None, text.description, (), is_exact=True) for text in ad_texts]
+    headlines = Counter((text.headline, None) for text in ad_texts)
+    descriptions = Counter((None, text.description) for text in ad_texts)
     brand_words = brand.casefold().split()
-    for phrases_by_ad in (headlines, descriptions):
+    for ads_by_text in (headlines, descriptions):
         counts = Counter[str]()  # How many ads have each run of words.
-        for phrases in phrases_by_ad:
+        for (headline, description), ad_count in ads_by_text.items():
+            phrases = split_ad(headline, description, (), is_exact=True)
             runs = {run for phrase in phrases for run in _excerpts(phrase.text, brand_words)}
-            counts.update(runs)
+            counts.update(dict.fromkeys(runs, ad_count))
         shared = [run for run, n in counts.items() if n > 1 and fraction * n > len(ads) / 2]
         if shared:
             return sanitise_text(max(shared, key=lambda run: (len(run.split()), counts[run], run)))

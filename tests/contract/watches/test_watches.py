@@ -8,6 +8,7 @@ from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.queue.outcome import Done
+from ppcfetch.watches.watches import has_watch
 from tests.contract.database_rig import MOMENT, RealRig
 
 DAY = timedelta(days=1)
@@ -31,7 +32,8 @@ def test_everybody_has_a_list_of_their_own_sorted_by_name(postgres: RealRig) -> 
 
     assert ([one.domain for one in mine], list(other)) == ([CAFE, SHOP], [])
     assert [one.domain for one in postgres.watches.of(ann, 1)] == [CAFE]
-    assert (postgres.watches.has(ann, SHOP), postgres.watches.has(ben, SHOP)) == (True, False)
+    with postgres.engine.connect() as connection:
+        assert (has_watch(connection, ann, SHOP), has_watch(connection, ben, SHOP)) == (True, False)
 
 
 def test_the_list_says_when_each_domain_was_read(postgres: RealRig) -> None:
@@ -54,7 +56,8 @@ def test_a_domain_can_be_removed_from_the_list(postgres: RealRig) -> None:
     for domain in (SHOP, CAFE):
         postgres.watches.remove(ann, domain)
 
-    assert not postgres.watches.has(ann, SHOP)
+    with postgres.engine.connect() as connection:
+        assert not has_watch(connection, ann, SHOP)
     assert list(postgres.watches.of(ann, 10)) == []
 
 
