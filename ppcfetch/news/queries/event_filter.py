@@ -83,14 +83,17 @@ def passes_filter_sql(of_domains: Template, limits: EventFilter, viewer: int | N
     if limits.last_day is not None:
         conditions.append(t"day <= {limits.last_day}")
     if limits.first_day_except_warnings is not None:
-        first_moment = start_of_sql(t"CAST({limits.first_day_except_warnings} AS date)")
+        first_day = limits.first_day_except_warnings
+        first_moment = start_of_sql(t"CAST({first_day} AS date)")
+        # A cached plan expects few rows in a range with two ends, and so uses the indexes.
+        is_recent = t"day BETWEEN {first_day} AND 'infinity'"
         is_recent_warning = t"""
             is_news
-            AND known_at >= {first_moment}
+            AND known_at BETWEEN {first_moment} AND 'infinity'
             AND kind IN ({Kind.NEW_ADS}, {Kind.ADVERTISER_ACTIVE})
             AND {is_unwanted}
         """
-        conditions.append(t"(day >= {limits.first_day_except_warnings} OR ({is_recent_warning}))")
+        conditions.append(t"({is_recent} OR ({is_recent_warning}))")
     if limits.with_copy_change is not None:
         # The column `move` has a copy change as JSON.
         conditions.append(t"(move IS NOT NULL) = {limits.with_copy_change}")

@@ -104,7 +104,8 @@ def read_events(
         select_events = _sum_new_ads_sql(select_events)
     # Which index is best for a position or for an open range depends on the values.
     is_period = event_filter.found_in or (event_filter.first_day and event_filter.last_day)
-    rows = run_sql(connection, select_events, plan_once=bool(is_period)).all()
+    has_one_plan = bool(is_period or event_filter.first_day_except_warnings)
+    rows = run_sql(connection, select_events, plan_once=has_one_plan).all()
     return _build_events(connection, rows, viewer, sum_new_ads=sum_new_ads)
 
 
