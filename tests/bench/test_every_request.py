@@ -2,7 +2,8 @@
 
 It is measured on the used site and on a tenth of it, signed out and signed in, with the caches of
 the application empty. Among so many short measurements, some are slow by chance. So a request that
-seems slow is measured again with more pairs, and counts as slower only if it is so every time.
+seems slow is measured again in a later pass, with new processes and more pairs. It counts as slower
+only if it is so in every pass.
 """
 
 from statistics import geometric_mean
@@ -17,7 +18,7 @@ from tests.support.site import open_test_site
 from web.assistants.tools import TOOLS
 
 LIMIT = 1.1
-PAIRS_OF_ATTEMPTS = (2, 6, 20)
+PAIRS_OF_PASSES = (2, 6, 20)
 
 
 def requests_on(site):
@@ -26,7 +27,7 @@ def requests_on(site):
     for address in addresses_on(site):
         requests[f"signed out {address}"] = Request(address, is_first_view=True)
         headers = credentials_for(address)
-        requests[f"signed in  {address}"] = Request(address, headers, is_first_view=True)
+        requests[f"signed in {address}"] = Request(address, headers, is_first_view=True)
 
     key = site.services.keys.create(1, "assistant", may_request=True)
     assistant = Assistant(site, key)
@@ -37,7 +38,7 @@ def requests_on(site):
             assistant.ask(tool, **arguments)  # A refusal would have the status 200 too.
             call = tool_call(tool, **arguments)
             request = Request("/mcp", assistant.headers, call, is_first_view=True)
-            requests[f"tool       {tool} {arguments}"] = request
+            requests[f"the tool {tool} {arguments}"] = request
     return requests
 
 
@@ -56,26 +57,22 @@ def find_slower(size, database_url, earlier_source, redis_url):
         requests = requests_on(site)
 
     print()
-    ratios, slower = [], []
-    with open_releases(earlier_source, database_url, redis_url) as releases:
-        for name, request in requests.items():
-            warm_ups = 1
-            for pairs in PAIRS_OF_ATTEMPTS:
-                cost = releases.compare(request, pairs=pairs, warm_ups=warm_ups)
-                is_new = cost.earlier_statuses == {404} != cost.statuses
-                if is_new or cost.ratio <= LIMIT:
-                    break
-                warm_ups = 0
-            assert max(cost.statuses) < 500, name
-            if is_new:
-                print(f"{size}   new {cost.ms:7.1f} ms {name}")
-                continue
-            assert cost.statuses == cost.earlier_statuses, name
-            print(f"{size} {cost.ratio:5.2f} {cost.ms:7.1f} ms {name}")
-            ratios.append(cost.ratio)
-            if cost.ratio > LIMIT:
-                slower.append(f"{name}: {cost}")
+    costs, suspects = {}, list(requests)
+    for pairs in PAIRS_OF_PASSES:
+        with open_releases(earlier_source, database_url, redis_url) as releases:
+            for name in suspects:
+                cost = releases.compare(requests[name], pairs=pairs, warm_ups=1)
+                assert max(cost.statuses) < 500, name
+                if cost.earlier_statuses == {404} and cost.statuses != {404}:
+                    print(f"{size}, new: {cost.ms:.1f} ms for {name}")
+                    continue
+                assert cost.statuses == cost.earlier_statuses, name
+                print(f"{size}, {pairs} pairs: {cost} for {name}")
+                costs[name] = cost
+        suspects = [name for name, cost in costs.items() if cost.ratio > LIMIT]
 
-    print(f"{size}: {len(ratios)} requests take {geometric_mean(ratios):.2f} times the CPU;")
-    print(f"{len(slower)} take over {LIMIT} times as much", *slower, sep="\n")
-    return slower
+    mean = geometric_mean(cost.ratio for cost in costs.values())
+    print(f"{size}: {len(costs)} requests take {mean:.2f} times the CPU on average")
+    for name in suspects:
+        print(f"{size}, SLOWER: {costs[name]} for {name}")
+    return suspects
