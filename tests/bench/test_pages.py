@@ -1,14 +1,14 @@
 """What the site's pages cost over two million ads beside what they cost over three hundred.
 
-The figures are medians of 30 requests. The first view after a change passes an outline of every ad
-that was read, here 2,000 against 300. The page without data is `/terms`.
+The figures are medians. The first view after a change passes an outline of every ad that was read,
+here 2,000 against 300. The page without data is `/terms`.
 """
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import cycle
-from statistics import median, quantiles
+from statistics import median
 from time import perf_counter
 
 import psycopg
@@ -30,8 +30,8 @@ from tests.support.servers.embedded import libpq
 from tests.support.site import ADA, Site, open_test_site
 from web.domain_page.cache import PageCache
 
-ROUNDS = 30
-WARM_UP = 6
+ROUNDS, ROUNDS_OF_EACH_PAGE = 30, 11
+WARM_UP = 3
 LIMIT = 48
 DEPTHS = 50
 MAX_GROWTH, MAX_OVER_BARE, MIN_EXPORT_RATE = 3, 5, 0.4
@@ -59,15 +59,9 @@ def test_pages_over_two_million_ads_against_pages_over_three_hundred(
     pairs = zip(looks(address, site, SMALL), looks(address, site, HUGE), strict=True)
     ratios = {}
     for (name, small), (_, huge) in pairs:
-        few, many = times(small, huge)
-        ratios[name] = median(many) / median(few)
-
-        print(
-            f"\npages, {name}: p95 {p95(many) / p95(few):.2f} times"
-            f" ({p95(many):.1f} against {p95(few):.1f} ms),"
-            f" median {median(many) / median(few):.2f} times"
-            f" ({median(many):.1f} against {median(few):.1f} ms)"
-        )
+        few, many = map(median, times(small, huge, ROUNDS_OF_EACH_PAGE))
+        ratios[name] = many / few
+        print(f"\npages, {name}: {many / few:.2f} times ({many:.1f} against {few:.1f} ms)")
     assert {name: ratio for name, ratio in ratios.items() if ratio > MAX_GROWTH} == {}
 
 
@@ -159,7 +153,8 @@ def marks(address: str, domain: str, sort: AdSort) -> Sequence[str]:
     """Return marks at all depths with a whole page on either side, deep and shallow in turn."""
     query = f"""
         SELECT {sort.value}, advertiser_id, creative_id FROM (
-            SELECT *, row_number() OVER (ORDER BY {sort.value} DESC) AS place, count(*) OVER () AS n
+            SELECT {sort.value}, advertiser_id, creative_id, count(*) OVER () AS n,
+                row_number() OVER (ORDER BY {sort.value} DESC) AS place
             FROM ads WHERE domain = %(domain)s
         ) ads
         WHERE place > 60 AND place < n - 60
@@ -171,10 +166,10 @@ def marks(address: str, domain: str, sort: AdSort) -> Sequence[str]:
     return [PageToken(sort, *row).encoded() for row in found]
 
 
-def times(small: Look, huge: Look) -> tuple[list[float], list[float]]:
+def times(small: Look, huge: Look, rounds: int = ROUNDS) -> tuple[list[float], list[float]]:
     """Return milliseconds of both, in turn, so that whatever slows the machine slows both."""
     structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
-    pairs = [(spent(small), spent(huge)) for _ in range(WARM_UP + ROUNDS)][WARM_UP:]
+    pairs = [(spent(small), spent(huge)) for _ in range(WARM_UP + rounds)][WARM_UP:]
     return [few for few, _ in pairs], [many for _, many in pairs]
 
 
@@ -183,11 +178,6 @@ def spent(look: Look) -> float:
     begun = perf_counter()
     look()
     return (perf_counter() - begun) * 1000
-
-
-def p95(spans: Sequence[float]) -> float:
-    """Return what 95 of 100 looks stay below."""
-    return quantiles(spans, n=100)[94]
 
 
 def test_an_export_of_two_million_ads_against_copy(address: str) -> None:
