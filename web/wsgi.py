@@ -2,6 +2,7 @@
 
 import atexit
 import gc
+import sys
 from collections.abc import Iterable
 from contextlib import ExitStack
 from functools import cache, partial
@@ -21,6 +22,7 @@ from web.config import build_site_config
 from web.http import origin
 
 _GC_THRESHOLD = 50_000
+_THREAD_SWITCH_SECONDS = 0.001
 _creation_lock = Lock()
 
 
@@ -63,4 +65,7 @@ def _create_site(threads: int) -> Flask:
     # A page creates thousands of objects; by default, GC would take a tenth of its time.
     gc.freeze()
     gc.set_threshold(_GC_THRESHOLD)
+    # After each statement, a page waits for any thread that is building a long list to give up the
+    # interpreter. By default that takes 5 ms each time.
+    sys.setswitchinterval(_THREAD_SWITCH_SECONDS)
     return app
