@@ -41,7 +41,7 @@ SOAK_PART = $(if $(PART),$(or $(SOAK_PART_$(PART)),$(error PART must be 1 or 2))
 PACKAGE_TESTS := tests/e2e/installed_package.py tests/e2e/fresh_clone.py
 BENCH := $(BIN)/python -m pytest -m bench -p no:randomly -s --timeout 1800 --durations 10
 # The benchmarks that guard what users feel.
-GUARDS := queue pages routes browsing offers list_rows api assistants
+GUARDS := queue pages routes browsing offers list_rows api assistants flood
 COMMA := ,
 BENCH_FILES = $(patsubst %,tests/bench/test_%.py,$(subst $(COMMA), ,$(or $(ONLY),$(GUARDS))))
 UV := $(BIN)/uv --quiet --no-config --system-certs
