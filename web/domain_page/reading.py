@@ -7,6 +7,7 @@ may not browse the site must not learn which other domains were looked up here.
 from collections.abc import Iterable
 from dataclasses import replace
 
+from ppcfetch.accounts.users import User
 from ppcfetch.catalogue.payers import PayingAdvertiser, with_own_verdicts
 from ppcfetch.catalogue.reader import Read
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
@@ -17,14 +18,13 @@ from web.http.visitor import current_user, may_browse, services
 
 def read_domain(query: DomainQuery, state: DomainPage | None = None) -> DomainPage:
     """Return the page data for this visitor. Pass the domain's `state` if it was just read."""
-    page = page_cache().page(query, state)
+    page, user = page_cache().page(query, state), current_user()
     with services().catalogue.snapshot() as read:
-        return for_visitor(read, page)
+        return for_visitor(read, page, user)
 
 
-def for_visitor(read: Read, page: DomainPage) -> DomainPage:
+def for_visitor(read: Read, page: DomainPage, user: User | None) -> DomainPage:
     """Adapt the page data that everybody shares to this visitor."""
-    user = current_user()
     if user and page.payers:
         payers = read(with_own_verdicts, page.domain, page.payers, user.id)
         page = replace(page, payers=tuple(payers))

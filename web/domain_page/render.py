@@ -158,7 +158,7 @@ def _render(page: DomainPage, selection: PageSelection, *, is_update: bool = Fal
     user = current_user()
     user_id = user.id if user else None
     with services().catalogue.snapshot() as read:
-        page = for_visitor(read, page)
+        page = for_visitor(read, page, user)
         page = with_every_warning(read, page, user_id)
         latest_news = read_latest_news(read, page, selection.query.on, user_id)
         related_domains = _related_domains(read, page)

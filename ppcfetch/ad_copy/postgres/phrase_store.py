@@ -28,6 +28,7 @@ from ppcfetch.ad_copy.postgres.pending import PendingState
 from ppcfetch.ad_copy.splitting import Piece, Place, split_ad
 from ppcfetch.archive.content import TextOrigin
 from ppcfetch.days import archive_day
+from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import run_for_each_row, run_sql
 from ppcfetch.text.prices.terms import Terms
@@ -362,7 +363,7 @@ def read_phrases_by_key(
             OFFSET 0
         ) found
     """
-    rows = run_sql(connection, query, plan_once=True).all()
+    rows = as_named_tuples(run_sql(connection, query, plan_once=True).all())
     # `name_id` is the phrase that is quoted as context, usually the ad's headline. A context may
     # have a context of its own, hence the recursion.
     context_keys = {(row.domain, row.name_id) for row in rows if row.name_id}

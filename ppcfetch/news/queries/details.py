@@ -16,6 +16,7 @@ from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_
 from ppcfetch.catalogue.titles import read_advertiser_names, read_brand_names
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.events.kinds import MAX_AD_IDS, MAX_EXPANDED
+from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import DetailedRow, Event, NewsRow, as_row
 from ppcfetch.news.queries.message_quotes import read_messages
@@ -98,10 +99,9 @@ def _old_ad_key(event: Event) -> AdKey | None:
     return event.domain.name, event.advertiser_id, event.old_creative_id
 
 
+@once_per_snapshot
 def read_ads_by_key(connection: Connection, keys: Collection[AdKey]) -> Mapping[AdKey, StoredAd]:
     """Return ads by (domain, advertiser ID, creative ID), omitting ads that are not stored."""
-    if not keys:
-        return {}
     domains, advertisers, creatives = map(list, zip(*keys, strict=True))
     query = t"""
         SELECT {STORED_AD_COLUMNS}, {CONTENT_COLUMNS},

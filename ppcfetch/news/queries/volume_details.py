@@ -27,6 +27,7 @@ from ppcfetch.ad_volume.thresholds import (
 )
 from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.days import ARCHIVE_LAG
+from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
@@ -235,10 +236,9 @@ def with_volume_change_details(
     )
 
 
-def read_statuses(connection: Connection, domains: Collection[str]) -> dict[str, DomainStatus]:
+@once_per_snapshot
+def read_statuses(connection: Connection, domains: Collection[str]) -> Mapping[str, DomainStatus]:
     """Return the status of each of the domains whose running ads have been counted."""
-    if not domains:
-        return {}
     statement = t"""
         SELECT domain, running_ads, {IS_LOWER_BOUND_SQL} AS is_lower_bound,
             ARRAY(
@@ -251,7 +251,7 @@ def read_statuses(connection: Connection, domains: Collection[str]) -> dict[str,
             ) AS return_days
         FROM domain_activity
         JOIN domains USING (domain)
-        WHERE domain = ANY(CAST({list(domains)} AS text[]))
+        WHERE domain = ANY(CAST({domains} AS text[]))
     """
     return {
         row.domain: DomainStatus(row.running_ads, row.is_lower_bound, row.return_days)
