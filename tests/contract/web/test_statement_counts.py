@@ -28,11 +28,11 @@ LAUNCHER = SHOPS[3]
 # Each page has its address, its limit, and what it must show.
 PAGES_OF_A_VISITOR = {
     "the start page": ("/", 24, ("#busiest", "#latest")),
-    "a domain": (f"/domains/{LAUNCHER}", 34, (".levels", "#payers", "#latest", "#ads")),
+    "a domain": (f"/domains/{LAUNCHER}", 29, (".levels", "#payers", "#latest", "#ads")),
 }
 PAGES_OF_A_USER = {
-    "a domain, signed in": (f"/domains/{LAUNCHER}", 47, (".levels", "#payers", "#latest", "#ads")),
-    "the inbox": ("/", 70, ("#list-4", "#trends", "#watched")),
+    "a domain, signed in": (f"/domains/{LAUNCHER}", 40, (".levels", "#payers", "#latest", "#ads")),
+    "the inbox": ("/", 64, ("#list-4", "#trends", "#watched")),
     "a search": ("/search?q=sofa", 25, (".ads", "#archive")),
 }
 PAGES_OF_A_LIST = {
