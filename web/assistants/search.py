@@ -23,6 +23,8 @@ from web.assistants.sentences import MAX_NAME_LENGTH, describe_limits, describe_
 from web.http.long_lists import wait_for_search
 from web.http.visitor import require_user, services
 
+_MAX_ITEMS = 400
+"""More items than this never fit into an answer, although those of a search are short."""
 _WHY_UNKNOWN = {
     NoMatch.ADS_UNKNOWN: "no check has read its ads yet",
     NoMatch.WORDS_UNKNOWN: "the words of none of its ads have been read",
@@ -58,12 +60,13 @@ def search(arguments: SearchQuery) -> Answer:
 
     # A note may repeat the query, or name an advertiser.
     items = [f"Note: {quote(note)}" for note in results.notes]
-    items += _describe_domains(by_domain, roles)
+    first_shown = arguments.start - len(items)
+    items += _describe_domains(by_domain, roles, range(first_shown, first_shown + _MAX_ITEMS))
     items += _describe_names(results)
     items += _describe_ads([*results.ads.ads, *by_domain.examples])
     return Answer(
         lines=[*_describe_matches(results, by_domain), _describe_name_limit(results)],
-        items=items[arguments.start :],
+        items=items[arguments.start :][:_MAX_ITEMS],
         start=arguments.start,
         item_count=len(items),
         url=url_for("pages.search", q=query, _external=True),
@@ -101,8 +104,13 @@ def _describe_matches(results: Results, by_domain: SearchByDomain) -> list[str]:
     return lines
 
 
-def _describe_domains(by_domain: SearchByDomain, roles: Mapping[str, Role]) -> list[str]:
-    """Return an item for each domain: the user's own matches, other matches, and then the rest."""
+def _describe_domains(
+    by_domain: SearchByDomain, roles: Mapping[str, Role], shown: range
+) -> list[str]:
+    """Return an item for each domain: the user's own matches, other matches, and then the rest.
+
+    Only the items at the `shown` positions are complete. The others are needed to count them.
+    """
     findings = {}
     for matches in sorted(by_domain.matched, key=lambda hit: (hit.domain not in roles, -hit.count)):
         ads = count_ads(matches.count)
@@ -116,7 +124,8 @@ def _describe_domains(by_domain: SearchByDomain, roles: Mapping[str, Role]) -> l
         else:
             unknown[domain] = f"unknown, because {_WHY_UNKNOWN[reason]}."
 
-    extents = services().catalogue.read(read_extents, list(map(DomainName, findings)))
+    targets = [DomainName(name) for position, name in enumerate(findings) if position in shown]
+    extents = services().catalogue.read(read_extents, targets)
     for target, extent in extents.items():
         findings[target.name] += f" {describe_limits(extent)}"
 

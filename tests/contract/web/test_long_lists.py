@@ -14,6 +14,7 @@ from tests.support.assistant import Assistant
 from tests.support.followed import store_followed
 from tests.support.long_lists import store_long_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, a_fetch, an_ad, token_in
+from web.assistants import search
 from web.assistants.answers import MAX_ITEMS
 from web.http.long_lists import MAX_SHORT_BODY_BYTES, MAX_SHORT_LIST
 from web.http.slots import Slots
@@ -242,3 +243,21 @@ def test_an_assistant_s_news_has_details_only_for_the_domains_that_it_may_show(s
     assert of_all <= MAX_ITEMS * of_one
     assert of_one <= 3
     assert statuses == [300, 1]
+
+
+@pytest.mark.proof
+def test_an_assistant_s_search_reads_only_the_domains_that_it_may_show(site, monkeypatch):
+    store_followed(site, 401, ADA)
+    site.run("UPDATE ad_content SET search = to_tsvector('simple', headline)")
+    site.join_team()
+    names = [DomainName(f"shop401x{number + 1}.example") for number in range(401)]
+    list_id = site.services.lists.create(ADA.id, "Long", names)
+    extents = count_passed(monkeypatch, search, "read_extents")
+    assistant = Assistant.of(site, ADA)
+
+    first = assistant.ask("search", query=f"tents list:{list_id}")
+    last = assistant.ask("search", query=f"tents list:{list_id}", start=400)
+
+    assert extents == [400, 1]
+    for answer in (first, last):
+        assert answer.count("that are known. ") == answer.count("no match found") > 0
