@@ -101,14 +101,14 @@ def day(when: date | None) -> str:
         return _("unknown")
     if isinstance(when, datetime):
         when = when.astimezone(UTC).date()
-    return _format_date(when)
+    return day_in_pattern(when, "medium")
 
 
 def day_in_words(when: date, today: date) -> str:
     """Format a day for a sentence, such as 12 November, with the year if it is not today's."""
     if when.year == today.year:
-        return str(format_date(when, "d MMMM", LOCALE))
-    return str(format_date(when, "d MMMM y", LOCALE))
+        return day_in_pattern(when, "d MMMM")
+    return day_in_pattern(when, "d MMMM y")
 
 
 def days_in_words(first: date, last: date, today: date) -> str:
@@ -129,7 +129,7 @@ def name_days(first: date, last: date) -> str:
     """Format days as "December 2026" if they are a whole month, or else as "3 – 17 Dec 2026"."""
     is_whole_month = (first, last) == RollingPeriod.LAST_MONTH.days_on(last + timedelta(days=1))
     if is_whole_month:
-        return str(format_date(first, "MMMM y", locale=LOCALE))
+        return day_in_pattern(first, "MMMM y")
     return str(format_interval(first, last, "yMMMd", locale=LOCALE))
 
 
@@ -177,6 +177,8 @@ def shorten(text: str, longest: int) -> str:
 
 def isolate_bidi(text: str) -> str:
     """Wrap right-to-left text in Unicode isolates, so that it cannot reorder surrounding text."""
+    if text.isascii():
+        return text
     has_rtl = any(unicodedata.bidirectional(char) in {"R", "AL", "AN"} for char in text)
     if not has_rtl:
         return text
@@ -199,5 +201,6 @@ def _format_number(count: int) -> str:
 
 
 @lru_cache(maxsize=10_000)
-def _format_date(day: date) -> str:
-    return format_date(day, locale=LOCALE)
+def day_in_pattern(day: date, pattern: str) -> str:
+    """Format a day by a Unicode date pattern, such as "d MMM", or by the name of a style."""
+    return format_date(day, pattern, LOCALE)

@@ -12,14 +12,13 @@ from collections.abc import Mapping
 from datetime import date, timedelta
 from typing import NamedTuple
 
-from babel.dates import format_date
 from babel.lists import format_list
 
 from ppcfetch.ad_volume.activity import Activity, is_big_difference, rounded
 from ppcfetch.ad_volume.comparison import Comparison, is_whole_month, shifted_formats
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, LAG_DAYS, MONTH, STRAY_SHARE, WEEK
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.formatting import LOCALE, _, day_in_words, days_in_words, number
+from ppcfetch.formatting import LOCALE, _, day_in_pattern, day_in_words, days_in_words, number
 from ppcfetch.formatting import day as format_day
 
 LATE_ADS_NOTE = _("Google lists new ads late, so the counts of the last 14 days may still rise.")
@@ -113,7 +112,7 @@ def _name_previous_period(comparison: Comparison) -> str:
     """Return a month's name, such as "June", or else "previous 30 days"."""
     first, last = comparison.earlier
     if is_whole_month(comparison.first, comparison.last):
-        return format_date(first, "MMMM", LOCALE)
+        return day_in_pattern(first, "MMMM")
     return _("previous {} days").format((last - first).days + 1)
 
 

@@ -14,13 +14,12 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
 
-from babel.dates import format_date
 from sqlalchemy import Connection
 
 from ppcfetch.ad_copy.keys import ocr_key
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.formatting import LOCALE, _, isolate_bidi, number, sanitise_text
+from ppcfetch.formatting import _, day_in_pattern, isolate_bidi, number, sanitise_text
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.impact import impact_of
 from ppcfetch.news.grouping.ranking import MAX_RIVAL_ROWS, group_events, is_price_feed
@@ -419,7 +418,7 @@ def _with_stop_first(line: EventText, takedown: DetailedRow, period: ReportPerio
         return line
     date_pattern = "d MMMM" if stop.day.year == period.last.year else "d MMMM y"
     words = _("{} appears to have stopped advertising on {};").format(
-        isolate_bidi(takedown.title), format_date(stop.day, date_pattern, LOCALE)
+        isolate_bidi(takedown.title), day_in_pattern(stop.day, date_pattern)
     )
     removal = _("Later, {} of its past ads left Google’s archive, which gives no reason.")
     return replace(

@@ -10,12 +10,18 @@ from functools import lru_cache
 from typing import Protocol
 from urllib.parse import quote
 
-from babel.dates import format_date
 from flask import has_app_context, url_for
 from markupsafe import Markup, escape
 
 from ppcfetch.days import RECORDS_BEGIN
-from ppcfetch.formatting import LOCALE, _, day, format_moment, sanitise_text, shown_day
+from ppcfetch.formatting import (
+    _,
+    day,
+    day_in_pattern,
+    format_moment,
+    sanitise_text,
+    shown_day,
+)
 from web.http.visitor import is_guest, site
 
 MAX_TEXT_LENGTH = 300
@@ -81,8 +87,8 @@ def with_code(text: str) -> Markup:
 def day_near(when: date, known: date) -> str:
     """Format a day as "3 May" if it is in the year of `known`, and otherwise as "3 May 2025"."""
     if when.year == known.year:
-        return str(format_date(when, "d MMM", locale=LOCALE))
-    return str(format_date(when, "d MMM y", locale=LOCALE))
+        return day_in_pattern(when, "d MMM")
+    return day_in_pattern(when, "d MMM y")
 
 
 def time_tag(when: datetime | None, words: str | None = None) -> Markup:

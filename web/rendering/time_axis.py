@@ -11,9 +11,9 @@ from functools import cached_property
 from itertools import pairwise
 from typing import NamedTuple
 
-from babel.dates import format_date, get_month_names
+from babel.dates import get_month_names
 
-from ppcfetch.formatting import LOCALE
+from ppcfetch.formatting import LOCALE, day_in_pattern
 
 WIDTH = 100
 """The plot's width, in per cent."""
@@ -97,7 +97,7 @@ class TimeAxis:
             if x + _LABEL_WIDTH > WIDTH:
                 ticks.append(Tick(x, ""))
             else:
-                ticks.append(Tick(x, format_date(day, "d MMM", LOCALE)))
+                ticks.append(Tick(x, day_in_pattern(day, "d MMM")))
         return ticks
 
     @cached_property
@@ -116,7 +116,7 @@ class TimeAxis:
             year_index = 0
             if self.days > _YEAR_CHART_DAYS:
                 first_month = next(day for day in self.dates if day.day == 1)
-                ticks[0] = Tick(ticks[0].x, format_date(first_month, "MMM y", LOCALE))
+                ticks[0] = Tick(ticks[0].x, day_in_pattern(first_month, "MMM y"))
 
         min_widths: dict[Tick, int] = {}
         for width in BREAKPOINTS:
@@ -136,7 +136,7 @@ class TimeAxis:
         last = self.last
         while last >= self.first:
             first = max(last.replace(day=1), self.first)
-            spans.append((format_date(last, "MMM y", LOCALE), first, last))
+            spans.append((day_in_pattern(last, "MMM y"), first, last))
             last = first - _DAY
         return spans
 

@@ -11,7 +11,6 @@ from dataclasses import replace
 from datetime import date
 from functools import partial
 
-from babel.dates import format_date
 from babel.lists import format_list
 
 from ppcfetch.archive.ad import AdFormat
@@ -19,7 +18,15 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import AD_KIND_LABELS
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.formatting import LOCALE, _, isolate_bidi, name_days, number, sanitise_text
+from ppcfetch.formatting import (
+    LOCALE,
+    _,
+    day_in_pattern,
+    isolate_bidi,
+    name_days,
+    number,
+    sanitise_text,
+)
 from ppcfetch.news_kinds import NEWS, Kind
 from ppcfetch.reports.changes import ReportRow, keys_of_offers, unconfirmed_keys
 from ppcfetch.reports.competitor_report import CompetitorReport
@@ -239,12 +246,12 @@ def _name_in_caption(stored: StoredAd) -> str:
 def _short_day(period: ReportPeriod, day: date) -> str:
     """Format a day as "3 May", adding the year unless the day and the whole period share one."""
     if day.year == period.first.year == period.last.year:
-        return str(format_date(day, "d MMM", locale=LOCALE))
+        return day_in_pattern(day, "d MMM")
     return _day_with_year(day)
 
 
 def _day_with_year(day: date) -> str:
-    return str(format_date(day, "d MMM yy", locale=LOCALE))
+    return day_in_pattern(day, "d MMM yy")
 
 
 def _split_around(text: str, word: str) -> tuple[str, str, str]:

@@ -12,13 +12,19 @@ are then written as dates, never as "Thursday".
 from dataclasses import replace
 from datetime import date, datetime, timedelta
 
-from babel.dates import format_date
-
 from ppcfetch.ad_copy.keys import ocr_key
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import RECENT_PERIOD, archive_day, archive_today
-from ppcfetch.formatting import LOCALE, _, day, day_in_words, number, plural, sanitise_text
+from ppcfetch.formatting import (
+    _,
+    day,
+    day_in_pattern,
+    day_in_words,
+    number,
+    plural,
+    sanitise_text,
+)
 from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.ranking import is_price_feed, is_summary, is_warning
 from ppcfetch.news.sentences.copy_changes import describe_copy_change, with_expandable_list
@@ -72,7 +78,7 @@ def name_day(when: date, today: date | None) -> str:
     if when == today:
         return _("today")
     if timedelta(0) < today - when <= MAX_WEEKDAY_AGE:
-        return format_date(when, "EEEE", locale=LOCALE)
+        return day_in_pattern(when, "EEEE")
     return day_in_words(when, today)
 
 
