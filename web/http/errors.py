@@ -278,6 +278,7 @@ def _with_request_id(status: int, text: str) -> str:
 
 def _error_page(status: int, title: str, text: str) -> Response:
     keep_private()
+    g.is_rate_limited = status == HTTPStatus.TOO_MANY_REQUESTS
     is_server_error = status >= HTTPStatus.INTERNAL_SERVER_ERROR
     body = render_template(
         "error.html",

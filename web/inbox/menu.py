@@ -38,6 +38,8 @@ def menu_counts() -> PendingDecisions:
         return pending
     if request.method in SAFE_METHODS and (match := _COOKIE_PATTERN.fullmatch(cookie(COOKIE))):
         return PendingDecisions(int(match[1]), int(match[2]))
+    if g.get("is_rate_limited"):  # A refusal must be cheap, and counting for long lists is not.
+        return PendingDecisions(0, 0)
     try:
         return count_pending_reviews()
     except Unavailable:

@@ -119,6 +119,16 @@ def test_without_a_slot_every_request_about_a_long_list_is_refused(site, fill_sl
 
 
 @pytest.mark.proof
+def test_a_refusal_does_not_count_the_advertisers_to_review(site, fill_slots, monkeypatch):
+    Owner(site, MAX_SHORT_LIST + 1)
+    fill_slots()
+    monkeypatch.setattr("web.inbox.menu.read_pending_decisions", None)
+
+    for path in ("/lists/1", "/"):
+        assert site.signed_in().get(path).status_code == 429
+
+
+@pytest.mark.proof
 def test_a_short_list_needs_no_slot(site, fill_slots):
     ada = Owner(site, MAX_SHORT_LIST)
     fill_slots()
