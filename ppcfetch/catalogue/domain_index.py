@@ -19,7 +19,7 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_volume.busiest import first_recent_day
 from ppcfetch.ad_volume.running import RunningAds
-from ppcfetch.catalogue.extent import RunningCount, read_extents
+from ppcfetch.catalogue.extent import EXTENT_COLUMNS, JOIN_COUNT_SQL, RunningCount, extents_of
 from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
@@ -151,7 +151,7 @@ def read_index_rows(connection: Connection, domains: Sequence[str]) -> Sequence[
     """Return the index page's row for each stored domain, in the given order."""
     domain_array = t"CAST({list(domains)} AS text[])"
     select_domains = t"""
-        SELECT domain, checked_at,
+        SELECT domain, checked_at, {EXTENT_COLUMNS},
             CAST(activity.running AS text) AS running_ads_json,
             (
                 SELECT advertiser_id FROM domain_advertisers
@@ -160,6 +160,7 @@ def read_index_rows(connection: Connection, domains: Sequence[str]) -> Sequence[
                 LIMIT 1
             ) AS advertiser_with_most_ads
         FROM domains
+        {JOIN_COUNT_SQL}
         LEFT JOIN LATERAL (
             SELECT running FROM domain_activity
             WHERE domain = domains.domain
@@ -171,12 +172,12 @@ def read_index_rows(connection: Connection, domains: Sequence[str]) -> Sequence[
     rows = run_sql(connection, select_domains).all()
     advertiser_ids = [_largest_advertiser(row) for row in rows]
     names = read_advertiser_names(connection, set(filter(None, advertiser_ids)))
-    extents = read_extents(connection, [DomainName(name) for name in domains])
+    extents = extents_of(connection, rows)
 
     index_rows = []
     for row, advertiser_id in zip(rows, advertiser_ids, strict=True):
         domain = DomainName(row.domain)
-        extent = extents[domain]
+        extent = extents[row.domain]
         index_row = _IndexRow(
             domain=domain,
             checked_at=extent.time_of_count(row.checked_at),
