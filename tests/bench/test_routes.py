@@ -5,7 +5,8 @@ reads. Each request finds the caches of the application empty.
 
 The larger site has busier domains and longer lists. So for the start page, that site unlists the
 domains that would displace those of the smaller site. For the index and the sitemap, the smaller
-site's buffers are scaled to the same number of listed domains.
+site's buffers are scaled to the same number of listed domains. `/metrics` counts the stopped
+watches of all users, so its buffers in `domains` are scaled to the same number of watches.
 """
 
 import re
@@ -20,6 +21,7 @@ from sqlalchemy import Engine, Pool, event
 from werkzeug.exceptions import NotFound
 
 from tests.bench.request_cost import empty_caches
+from tests.bench.used_site import MARKETS
 from tests.bench.used_site.addresses import (
     SHOWS_MORE,
     WITHOUT_A_MATCH,
@@ -27,6 +29,7 @@ from tests.bench.used_site.addresses import (
     credentials_for,
 )
 from tests.bench.used_site.market import DOMAINS, MARKET
+from tests.support.routes import METRICS
 from tests.support.site import open_test_site
 
 LIMIT, ROUNDS = 1.5, 15
@@ -148,6 +151,8 @@ def test_buffers_at_ten_times_the_data(sites):
             )
             assert smaller.status_code == larger.status_code < 500, address
             statuses[str(rule)].add(smaller.status_code)
+            if address == METRICS.address:
+                few["domains"] *= MARKETS
             table = max(many, key=lambda name: many[name] - few[name])
             few, many = sum(few.values()), sum(many.values())
             if rule and rule.endpoint in LISTS_OF_DOMAINS and domains_in(smaller):
