@@ -25,6 +25,11 @@ def unpack_baseline(folder, commit=GUARDED_RELEASE):
     return folder
 
 
+def session_cookies(token, port):
+    """Return a session's cookie under both releases' names. The newer name includes the port."""
+    return {"session": token, f"session-{port}": token}
+
+
 def run_release(folder, *arguments, **settings):
     """Run Python with the code of an unpacked release."""
     environment = os.environ | settings | {"PYTHONPATH": str(folder)}

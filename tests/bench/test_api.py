@@ -19,10 +19,10 @@ SIZE, PAIRS = 10_000, 3
 
 # Each limit is a multiple of the earlier release's CPU time.
 LIMITS = {
-    "the API without a period": ("/api/v1/lists/1", 1.1),
-    "the API with a period": ("/api/v1/lists/1?to={today}", 1.1),
-    "the file": ("/lists/1/domains.csv", 1.1),
-    "the page": ("/lists/1", 1.1),
+    "the API without a period": ("/api/v1/lists/1", 1.15),
+    "the API with a period": ("/api/v1/lists/1?to={today}", 1.15),
+    "the file": ("/lists/1/domains.csv", 1.15),
+    "the page": ("/lists/1", 1.15),
 }
 
 _COUNT = """

@@ -14,7 +14,7 @@ import httpx
 import psutil
 import pytest
 
-from tests.bench.baseline import GUARDED_RELEASE
+from tests.bench.baseline import GUARDED_RELEASE, session_cookies
 from tests.bench.used_site.visits import PEOPLE, choose_pages, read_ads
 from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import flush
@@ -62,7 +62,8 @@ def cpu_seconds(pid):
 def open_browser(site, person):
     headers = {"X-Forwarded-For": f"192.0.2.{person}"}
     options = {"headers": headers, "timeout": 120, "trust_env": False, "verify": False}
-    return httpx.Client(base_url=site, cookies={"session": f"session-{person}"}, **options)
+    cookies = session_cookies(f"session-{person}", httpx.URL(site).port)
+    return httpx.Client(base_url=site, cookies=cookies, **options)
 
 
 def browse(browser, addresses):

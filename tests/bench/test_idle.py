@@ -16,13 +16,12 @@ import psycopg
 
 from ppcfetch.infrastructure.local_servers import running
 from ppcfetch.wiring.local_stack import free_port
-from tests.bench.baseline import GUARDED_RELEASE, unpack_baseline
+from tests.bench.baseline import GUARDED_RELEASE, session_cookies, unpack_baseline
 from tests.e2e.loopback import ask, open_client
 from tests.e2e.test_up import Up
 from tests.support.servers.embedded import libpq, short_folder
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
-from web.http.visitor import cookie_name
 
 GOALS = {"idle memory": 1.1, "idle transactions": 1.2}
 """As multiples of the earlier release's. A minute has a sweep more or less, by chance."""
@@ -104,7 +103,7 @@ def when_idle(up, database):
 
 def browse(up, person):
     """Open every page twice, signed in, with a pause after each."""
-    cookies = {cookie_name(https=False): f"session-{person}"}
+    cookies = session_cookies(f"session-{person}", up.port)
     with open_client(base_url=f"http://127.0.0.1:{up.port}", cookies=cookies, timeout=120) as site:
         for number in range(2 * len(PAGES)):
             page = site.get(PAGES[(person + number) % len(PAGES)], follow_redirects=True)

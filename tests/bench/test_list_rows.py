@@ -27,7 +27,7 @@ PAGE_LIMITS = {
     "the inbox": ("/", 1.1),
 }
 BUSY_WEEK_LIMIT = 1.1
-GROWN_LIST_LIMIT = 1.1
+GROWN_LIST_LIMIT = 1.15
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ from tests.bench.request_cost import cpu_of
 from tests.support.rivals import store_rival_list, store_rivals
 from tests.support.site import open_test_site
 
-LIMIT, SIZES, ROUNDS = 2, (150, 1_500), 5
+LIMIT, SIZES, ROUNDS = 2, (150, 1_500), 7
 RIVALS = 10
 
 
@@ -51,7 +51,8 @@ def test_ten_times_the_priced_ads(markets, valkey_server, path):
         for _ in range(ROUNDS)
     ]
     few, few_again, many, many_again = map(median, zip(*rounds, strict=True))
+    ratio = median(large / small for small, _, large, _ in rounds)
 
-    print(f"\n{path}, first view: {many / few:.2f} times the CPU ({many:.0f} and {few:.0f} ms)")
+    print(f"\n{path}, first view: {ratio:.2f} times the CPU ({many:.0f} and {few:.0f} ms)")
     print(f"  second: {many_again / few_again:.2f} times ({many_again:.0f} and {few_again:.0f} ms)")
-    assert many / few <= LIMIT
+    assert ratio <= LIMIT
