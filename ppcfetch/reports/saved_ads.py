@@ -147,7 +147,8 @@ class SavedAds:
 def read_saved(connection: Connection, list_id: int, user_id: int) -> Sequence[SavedAd]:
     """Like `SavedAds.of_list`, on an existing connection whose database role may read notes."""
     query = t"""
-        SELECT saved_ads.*, email FROM saved_ads LEFT JOIN users ON users.id = saved_ads.user_id
+        SELECT saved_ads.id, domain, advertiser_id, creative_id, note, saved_at, email
+        FROM saved_ads LEFT JOIN users ON users.id = saved_ads.user_id
         WHERE list_id = {list_id}
             AND list_id IN (SELECT id FROM ({editable_lists_sql(user_id)}) edited)
         ORDER BY saved_ads.id DESC

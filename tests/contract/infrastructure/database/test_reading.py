@@ -6,6 +6,7 @@ from sqlalchemy import exc, text
 from ppcfetch.infrastructure.database.cached_plans import PLAN_ONCE_MARKER
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.infrastructure.database.snapshot import snapshot
+from ppcfetch.reports.saved_ads import read_saved
 
 QUERY = "SELECT count(*) FROM ads WHERE domain = :domain"
 PREPARED = text("SELECT generic_plans, custom_plans FROM pg_prepared_statements")
@@ -35,6 +36,18 @@ def test_only_a_marked_statement_keeps_its_plan_from_one_transaction_to_the_next
         assert read(engine, text(QUERY), domain=f"{number}.example") == [(0,)]
 
     assert read(engine, PREPARED) == [(10, 0)]
+
+
+def test_saved_ads_are_still_read_after_a_migration_has_added_a_column(engine, database_url):
+    with snapshot(engine) as connection:
+        assert read_saved(connection, 1, 1) == []
+    writing = make_engine(database_url, application="test", pool_size=1)
+    with writing.begin() as connection:
+        connection.execute(text("ALTER TABLE saved_ads ADD COLUMN added_later text"))
+    writing.dispose()
+
+    with snapshot(engine) as connection:
+        assert read_saved(connection, 1, 1) == []
 
 
 def test_a_marked_statement_is_planned_for_a_long_array(engine):
