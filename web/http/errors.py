@@ -59,7 +59,7 @@ DEFAULT_EXPLANATIONS = {
     405: (_("Not supported"), _("This address does not support that kind of request.")),
     409: (_("Not possible right now"), _("Please try again later.")),
     413: (_("Too large"), _("That submission is too large.")),
-    429: (_("Too many attempts"), _("Please try again later.")),
+    429: (_("Too many requests"), _("Please try again later.")),
     500: (_("Something went wrong"), _("This is an error on our side, and it has been logged.")),
     503: (_("Back in a moment"), _("Our database is not responding. Please try again shortly.")),
 }

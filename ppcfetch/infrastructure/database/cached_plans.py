@@ -5,10 +5,12 @@ prepared statements, and `plan_cache_mode` forces one generic plan for all param
 a session setting, so it is switched before each statement that needs the other mode.
 
 Caching is opt-in, because one plan cannot suit both a domain of 300 ads and one of two million.
-Use it where one plan suits all values: for lookups by key and for one user's rows, but not for a
-domain's rows of `ad_days`, of which there may be three or thousands. List the columns instead of
-writing `*`: PostgreSQL refuses to run a prepared statement whose result a migration has changed.
-An execution with a long array still gets its own plan.
+Use it where one plan suits all values, as for lookups by key and for one user's rows. It also suits
+a LATERAL subquery for each domain of an array, whose planner does not know the domain in any case.
+Do not use it for `FROM ad_days WHERE domain = {domain}`, which may find three rows or thousands.
+
+List the columns instead of writing `*`: PostgreSQL refuses to run a prepared statement whose result
+a migration has changed. An execution with a long array still gets its own plan.
 """
 
 from collections.abc import Mapping
