@@ -7,6 +7,7 @@ counts in three formats, and each of the 200 domains whose offers are shown has 
 from datetime import timedelta
 
 import pytest
+from sqlalchemy import text
 
 from ppcfetch.days import archive_today
 from ppcfetch.events.activity import COUNTING_RULES
@@ -60,7 +61,9 @@ def credentials(database_url, redis_url):
         site.clear()
         store_long_list(site, 1, SIZE, ADA)
         site.run(_COUNT, rules=COUNTING_RULES, today=archive_today())
-        site.run(_READ_ADS, domains=MAX_COMPARED)
+        with site.engine.begin() as connection:
+            connection.execute(text("SET LOCAL session_replication_role = replica"))  # no triggers
+            connection.execute(text(_READ_ADS), {"domains": MAX_COMPARED})
         with site.engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
             connection.exec_driver_sql("VACUUM ANALYZE")
         key = site.services.keys.create(ADA.id, "bench", may_request=False)
