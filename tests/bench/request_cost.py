@@ -5,6 +5,7 @@ this checkout's. Both serve the same database. They answer each request right af
 that whatever slows the machine slows both.
 """
 
+import gc
 import json
 import logging
 import os
@@ -46,6 +47,8 @@ class Comparison:
     """The medians of several pairs of requests."""
 
     ratio: float
+    ratio_of_fastest: float
+    """Not a median: it compares the fastest request of each release."""
     ms: float
     earlier_ms: float
     statuses: set[int]
@@ -106,6 +109,7 @@ class Releases:
         times = [answer["ms"] for answer in ours[warm_ups:]]
         return Comparison(
             ratio=median(new / old for new, old in zip(times, earlier_times, strict=True)),
+            ratio_of_fastest=min(times) / min(earlier_times),
             ms=median(times),
             earlier_ms=median(earlier_times),
             statuses={answer["status"] for answer in ours},
@@ -170,6 +174,7 @@ def _serve(database_url, redis_url):
         logger_factory=structlog.PrintLoggerFactory(sys.stderr),
     )
     with open_test_site(database_url, redis_url) as site:
+        gc.freeze()  # Otherwise a request that happens to collect all garbage takes far longer.
         for line in sys.stdin:
             print(json.dumps(_answer(site, Request(**json.loads(line)))), flush=True)
 

@@ -18,7 +18,7 @@ from tests.support.site import open_test_site
 from web.assistants.tools import TOOLS
 
 LIMIT = 1.1
-PAIRS_OF_PASSES = (2, 6, 20)
+PAIRS_OF_PASSES = (3, 7, 21)
 
 
 def requests_on(site):
@@ -69,10 +69,15 @@ def find_slower(size, database_url, earlier_source, redis_url):
                 assert cost.statuses == cost.earlier_statuses, name
                 print(f"{size}, {pairs} pairs: {cost} for {name}")
                 costs[name] = cost
-        suspects = [name for name, cost in costs.items() if cost.ratio > LIMIT]
+        # In a short series, one disturbed request of the earlier release could hide a loss.
+        suspects = []
+        for name, cost in costs.items():
+            if max(cost.ratio, cost.ratio_of_fastest) > LIMIT:
+                suspects.append(name)
 
+    slower = [name for name in suspects if costs[name].ratio > LIMIT]
     mean = geometric_mean(cost.ratio for cost in costs.values())
     print(f"{size}: {len(costs)} requests take {mean:.2f} times the CPU on average")
-    for name in suspects:
+    for name in slower:
         print(f"{size}, SLOWER: {costs[name]} for {name}")
-    return suspects
+    return slower
