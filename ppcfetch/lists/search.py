@@ -57,7 +57,7 @@ def read_searched_roles(
             WHERE list_id IN ({join_sql(t" UNION ", list_queries)})
             GROUP BY domain
         """
-    rows = run_sql(connection, select_roles)
+    rows = run_sql(connection, select_roles, plan_once=not list_queries)
     return {row.domain: Role.CLIENT if row.is_client else Role.RIVAL for row in rows}
 
 

@@ -52,11 +52,12 @@ def search(arguments: SearchQuery) -> Answer:
     were checked on this site are searched, and not all of Google's archive.
     """
     query = sanitise_text(arguments.query, MAX_API_QUERY_LENGTH)
-    read, user_id = services().catalogue.read, require_user().id
+    user_id = require_user().id
     wait_for_search(query)
-    results = read(search_for, user_id, query, MAX_ADS_PER_RESPONSE)
-    by_domain = read(sum_up_by_domain, results.search, results.ads)
-    roles = read(read_searched_roles, user_id, results.search)
+    with services().catalogue.snapshot() as read:
+        results = read(search_for, user_id, query, MAX_ADS_PER_RESPONSE)
+        by_domain = read(sum_up_by_domain, results.search, results.ads)
+        roles = read(read_searched_roles, user_id, results.search)
 
     # A note may repeat the query, or name an advertiser.
     items = [f"Note: {quote(note)}" for note in results.notes]

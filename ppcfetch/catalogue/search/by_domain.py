@@ -130,7 +130,7 @@ def _count_by_domain(
         ORDER BY leads_to, last_shown DESC NULLS LAST, advertiser_id, creative_id
     """
     matched = []
-    for row in run_sql(connection, select_newest):
+    for row in run_sql(connection, select_newest, plan_once=True):
         newest = AdKey(row.domain, row.advertiser_id, row.creative_id)
         matched.append(DomainMatches(row.leads_to, row.ads, is_cut, row.last_shown, newest))
     return matched
@@ -139,6 +139,8 @@ def _count_by_domain(
 def _explain_no_match(
     connection: Connection, domains: list[str], *, is_cut: bool
 ) -> dict[str, NoMatch]:
+    if not domains:
+        return {}
     select_states = t"""
         SELECT domain, ads,
             EXISTS (

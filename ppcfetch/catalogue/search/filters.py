@@ -1,6 +1,6 @@
 """Resolve search filters such as `advertiser:Acme` to stored domains, IDs and country codes."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -13,6 +13,7 @@ from ppcfetch.catalogue.search.reference import ArchiveReference
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, InvalidFilter
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.snapshot import once_per_snapshot
 
 MAX_NAMED = 50
 """One filter expands to at most this many domains or advertisers."""
@@ -42,10 +43,10 @@ def resolve_filters(connection: Connection, search: SearchWords) -> ResolvedFilt
     """Resolve each filter, with a note for the user if it matches nothing or too many names."""
     values: dict[str, list[str]] = {}
     notes = []
-    for filter_ in search.filters:
-        if filter_.name not in FILTERS:
-            continue
-        matches = _resolve_filter(connection, filter_)
+    known_filters = [filter_ for filter_ in search.filters if filter_.name in FILTERS]
+    matches_by_filter = _resolve_each(connection, known_filters)
+    for filter_ in known_filters:
+        matches = matches_by_filter[filter_]
         key = f"not_{filter_.name}" if filter_.excludes else filter_.name
         values.setdefault(key, []).extend(matches[:MAX_NAMED])
         if not matches:
@@ -60,6 +61,13 @@ def resolve_filters(connection: Connection, search: SearchWords) -> ResolvedFilt
     if search.unlisted:
         values.setdefault("not_domain", []).extend(search.unlisted)
     return ResolvedFilters(values, notes)
+
+
+@once_per_snapshot
+def _resolve_each(
+    connection: Connection, filters: Collection[Filter]
+) -> Mapping[Filter, Sequence[str]]:
+    return {filter_: _resolve_filter(connection, filter_) for filter_ in filters}
 
 
 def _resolve_filter(connection: Connection, filter_: Filter) -> Sequence[str]:
