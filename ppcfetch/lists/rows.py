@@ -270,13 +270,18 @@ def _read_verdicts(
     """Return each domain's advertisers that have a verdict, those with the most ads first."""
     is_wanted = t"domain = ANY(CAST({domains} AS text[]))"
     reviewed_advertisers = t"""
-        SELECT domain, advertiser_id, verdict, advertisers.name,
+        SELECT domain, advertiser_id, verdict,
+            (SELECT name FROM advertisers WHERE advertiser_id = advertiser.advertiser_id),
             -- Active ads are counted only for somebody else, and are otherwise NULL.
-            CASE verdict WHEN {WARNING_VERDICT} THEN {ACTIVE_ADS} END AS active
+            CASE verdict WHEN {WARNING_VERDICT} THEN (
+                SELECT {ACTIVE_ADS} FROM domains WHERE domain = advertiser.domain
+            ) END AS active
         FROM ({viewer_verdicts_sql(is_wanted, viewer)}) viewer_verdicts
-        JOIN domain_advertisers advertiser USING (domain, advertiser_id)
-        JOIN domains USING (domain)
-        JOIN advertisers USING (advertiser_id)
+        JOIN LATERAL (
+            SELECT domain, advertiser_id, ads FROM domain_advertisers
+            WHERE domain = viewer_verdicts.domain AND advertiser_id = viewer_verdicts.advertiser_id
+            OFFSET 0  -- A join may compare each verdict with all advertisers of a marketplace.
+        ) advertiser USING (domain, advertiser_id)
         ORDER BY domain, advertiser.ads DESC, advertiser_id
     """
     verdicts: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in domains}

@@ -18,7 +18,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.copy_rows import biggest_first
 from ppcfetch.news.grouping.volume_rows import NestingWindow, nesting_window
@@ -121,22 +121,23 @@ def _is_in_period_sql(last_day: date, rule: PeriodRule, found_in: FoundPeriod | 
     The enclosing query must have a row `asked (domain, first_day)` for each domain. A change must
     have happened since that day, or have been found in `found_in`, as `rule` says.
     """
-    accepts_happened = rule is not PeriodRule.FOUND
     # The end of a phrase is stored under a later `day`, but counts on the day of its last showing,
     # which is `away_since`.
     happened_in_period = t"""
         day BETWEEN asked.first_day AND CAST({last_day} AS date) + {ACTIVE_PERIOD.days:literal}
         AND coalesce(away_since, day) BETWEEN asked.first_day AND {last_day}
     """
-    found_in_period = t"false"
+    ways = []
+    if rule is not PeriodRule.FOUND:
+        ways.append(happened_in_period)
     if found_in and rule is not PeriodRule.HAPPENED:
-        found_in_period = found_in.has_event_sql
+        ways.append(found_in.has_event_sql)
     return t"""
         events.domain = asked.domain
         AND move IS NOT NULL  -- Only a copy change has this JSON.
         AND NOT is_superseded
         AND NOT is_withdrawn
-        AND (({accepts_happened} AND {happened_in_period}) OR {found_in_period})
+        AND (({join_sql(t") OR (", ways)}))
     """
 
 
