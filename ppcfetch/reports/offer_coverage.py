@@ -9,12 +9,12 @@ from typing import NamedTuple
 
 from sqlalchemy import Connection
 
-from ppcfetch.ad_volume.known_until import period_known_until_sql
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import end_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.period_knowledge import PeriodKnowledge, read_period_knowledge
 from ppcfetch.watches.known_days import KnownDays
 
 
@@ -39,8 +39,7 @@ def read_offer_coverage(
     names = list(map(str, domains))
     formats = sorted(FORMATS_BY_CODE)
     end = end_of(period.last)
-    with_unknown_days = list(known_days.with_unknown_days)
-    # One row per domain, with the fields of `OfferCoverage`.
+    # One row per domain, with its ads in the period, and those of them that were read.
     query = t"""
         WITH read_ads AS MATERIALIZED (
             SELECT domain, count(*) AS ads FROM (
@@ -59,22 +58,29 @@ def read_offer_coverage(
             ) with_words
             GROUP BY domain
         )
-        SELECT name, shown.active, coalesce(read_ads.ads, 0), (
-            name <> ALL(CAST({with_unknown_days} AS text[])) AND known_until >= {period.first}
-            -- The words must have been read as far as the ads of the period are known.
-            AND (shown.active = 0 OR all_read_on >= least({period.last}, known_until))
-        ) IS true
+        SELECT name, shown.active, coalesce(read_ads.ads, 0)
         FROM unnest(CAST({names} AS text[])) AS name
         LEFT JOIN read_ads ON read_ads.domain = name
-        LEFT JOIN phrase_rules ON phrase_rules.domain = name
-        LEFT JOIN LATERAL (
-            SELECT {period_known_until_sql(period.first, period.last)} AS known_until
-            FROM domain_activity WHERE domain_activity.domain = name
-            OFFSET 0
-        ) period ON true
         CROSS JOIN LATERAL (
             SELECT {period.counts_sql} FROM ad_days
             WHERE domain = name AND advertiser_id = '' AND day > {period.day_before}
         ) shown
     """
-    return {name: OfferCoverage(*fields) for name, *fields in run_sql(connection, query)}
+    knowledge = read_period_knowledge(connection, names, period)
+    with_unknown_days = known_days.with_unknown_days
+    coverages = {}
+    for name, ads, read_ads in run_sql(connection, query).all():
+        is_compared = name not in with_unknown_days and _is_read(knowledge.get(name), period, ads)
+        coverages[name] = OfferCoverage(ads, read_ads, is_compared)
+    return coverages
+
+
+def _is_read(known: PeriodKnowledge | None, period: ReportPeriod, ads: int) -> bool:
+    """Return whether some of a period is known, and the words of its `ads` are known as far."""
+    if known is None or known.ads_until is None or known.ads_until < period.first:
+        return False
+    if not ads:
+        return True
+    if known.offers_until is None:
+        return False
+    return known.offers_until >= min(period.last, known.ads_until)
