@@ -146,6 +146,8 @@ def _read_client_advertisers(
     connection: Connection, options: ReportOptions, advertisers: list[str]
 ) -> Sequence[Row[Any]]:
     """Return one row for each of the advertisers with ads to the client's site in the period."""
+    if not advertisers:
+        return []
     client, period = options.client.name, options.period
     period_end = start_of(period.after)
     newest_headline = t"""

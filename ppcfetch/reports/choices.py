@@ -17,13 +17,9 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.drafts import ReportDraft
 from ppcfetch.reports.edits import Edits, without_hidden_names
-from ppcfetch.reports.named_rivals import read_named_rivals
 from ppcfetch.reports.saved_form import (
     FormEdit,
     FormKey,
-    SavedForm,
-    read_form,
-    read_presets,
     save_form,
 )
 from ppcfetch.verdicts.names import Likeness, brand_name, likeness
@@ -78,11 +74,6 @@ class ReportChoices:
             for row in rows
         ]
 
-    def named_rivals(self, list_id: int, client: DomainName, user_id: int) -> Sequence[str] | None:
-        """Return the rivals that a user's reports to a client name; None if nobody has chosen."""
-        with translate_db_errors(), self._engine.connect() as connection:
-            return read_named_rivals(connection, list_id, client, user_id)
-
     def latest_sender(self, user_id: int) -> str:
         """Return the sender of a user's latest report to any client."""
         query = t"""
@@ -115,20 +106,10 @@ class ReportChoices:
                 return brand_name(name, client) or name
         return ""
 
-    def read_form(self, key: FormKey) -> SavedForm:
-        """Return the saved state of a report form."""
-        with translate_db_errors(), self._engine.connect() as connection:
-            return read_form(connection, key)
-
     def save_form(self, key: FormKey, edit: FormEdit) -> None:
         """Save the changes of one form submission. Raises: NotAllowedNow."""
         with translate_db_errors(), self._engine.begin() as connection:
             save_form(connection, key, edit)
-
-    def presets(self, list_id: int, user_id: int) -> Edits:
-        """Return a list's display names and pinned offers, if the user may edit the list."""
-        with translate_db_errors(), self._engine.connect() as connection:
-            return read_presets(connection, list_id, user_id)
 
     def without_hidden_names(self, list_id: int, edits: Edits) -> Edits:
         """Redact hidden advertiser names from the author's edits, as a shared link does."""

@@ -18,6 +18,7 @@ from ppcfetch.formatting import _
 from ppcfetch.lists.roles import Roles
 from ppcfetch.reports.choices import Choices
 from ppcfetch.reports.edits import Edits, check_pin_limit, parse_edits
+from ppcfetch.reports.named_rivals import read_named_rivals
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.report import (
     MAX_COMPARED,
@@ -27,6 +28,7 @@ from ppcfetch.reports.report import (
     parse_sender,
     parse_title,
 )
+from ppcfetch.reports.saved_form import read_presets
 from web.http.visitor import require_user, services
 from web.lists.periods import parse_report_period, user_local_date
 from web.reports.edit_fields import edits_in, presets_in
@@ -103,7 +105,9 @@ def _preticked_rivals(list_id: int, roles: Roles, client: str) -> Sequence[str]:
     """Return the rivals that were last chosen for the client, or else the list's first rivals."""
     for domain in (*roles.clients, *roles.rivals):
         if client in {domain.name, domain.unicode}:
-            chosen = services().report_choices.named_rivals(list_id, domain, require_user().id)
+            chosen = services().catalogue.read(
+                read_named_rivals, list_id, domain, require_user().id
+            )
             if chosen is not None:
                 return chosen
     return [rival.name for rival in roles.rivals[: MAX_COMPARED - 1]]
@@ -114,7 +118,9 @@ def describe_hidden_rivals(options: ReportOptions, form: MultiDict[str, str]) ->
     still_ticked = set(form.getlist("was_rival")).intersection(options.rival_names or ())
     if not still_ticked:
         return None
-    named = services().report_choices.named_rivals(options.list_id, options.client, options.user_id)
+    named = services().catalogue.read(
+        read_named_rivals, options.list_id, options.client, options.user_id
+    )
     if named is None or still_ticked.issubset(named):
         return None
     hidden = [DomainName(name).unicode for name in sorted(still_ticked.difference(named))]
@@ -152,7 +158,7 @@ def _parse_edits(list_id: int, form: MultiDict[str, str]) -> Edits:
     edits = parse_edits(edits_in(form))
     old_pins = presets_in(form).pins
     if edits.pins - old_pins:
-        presets = services().report_choices.presets(list_id, require_user().id)
+        presets = services().catalogue.read(read_presets, list_id, require_user().id)
         concurrent_pins = presets.pins - old_pins
         refusal = _("With a colleague’s new pins, that is more than {} of {}. Reload the page.")
         check_pin_limit(edits.pins | concurrent_pins, refusal)

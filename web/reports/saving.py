@@ -41,7 +41,7 @@ from ppcfetch.reports.drafts import (
 )
 from ppcfetch.reports.links import ReportLink
 from ppcfetch.reports.period import ReportPeriod
-from ppcfetch.reports.saved_form import FormEdit, FormKey, SavedForm
+from ppcfetch.reports.saved_form import FormEdit, FormKey, SavedForm, read_form
 from ppcfetch.reports.user_text import clean_line, clean_lines
 from web.http.unsent import label_of
 from web.http.visitor import require_user, services
@@ -70,7 +70,7 @@ def open_form(list_id: int, links: Sequence[ReportLink], form: Form) -> SavedFor
     except InvalidDomain, NotAllowedNow:
         _set_baseline(form, _fields_for_all_periods(_parse_fields(form)))
         return None
-    saved = services().report_choices.read_form(_form_key(list_id, client, period, links))
+    saved = services().catalogue.read(read_form, _form_key(list_id, client, period, links))
     url_fields = set(request.args)
     if "rivals" in url_fields:  # The text area `rivals` is saved with the checkboxes `rival`.
         url_fields.add("rival")
@@ -106,7 +106,7 @@ def save_changes(
         submitted = _without_unchanged_draft(submitted, baseline)
         baseline = _fields_for_all_periods(baseline)
     if not _is_from_page(form):  # A script's values overwrite the saved ones.
-        saved_fields = services().report_choices.read_form(key).fields
+        saved_fields = services().catalogue.read(read_form, key).fields
         for field in {*CLIENT_FIELDS, *submitted} & saved_fields.keys():
             baseline[field] = saved_fields[field]
 
@@ -160,8 +160,8 @@ def save_checkboxes(
 def read_saved_form(checkboxes: CheckboxState, links: Sequence[ReportLink]) -> SavedForm:
     """Return what is saved for the client and the period of a report."""
     options = checkboxes.options
-    return services().report_choices.read_form(
-        _form_key(options.list_id, options.client, options.period, links)
+    return services().catalogue.read(
+        read_form, _form_key(options.list_id, options.client, options.period, links)
     )
 
 
@@ -359,6 +359,6 @@ def _submission_id() -> str:
 
 def _copy_draft(key: FormKey, date_range: str) -> None:
     """Copy another period's texts; overwritten texts stay recoverable. Raises: NotAllowedNow."""
-    for saved in services().report_choices.read_form(key).drafts:
+    for saved in services().catalogue.read(read_form, key).drafts:
         if date_range == f"{saved.draft.period.first}/{saved.draft.period.last}":
             services().report_choices.save_form(key, FormEdit({}, _period_texts(saved.draft)))

@@ -15,6 +15,7 @@ stops the planner from inlining, and thus repeating, the expressions of a stage.
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
+from functools import cache
 from string.templatelib import Template
 from typing import Literal, NamedTuple
 
@@ -146,6 +147,7 @@ def _copy_changes_sql(is_in_period: Template) -> Template:
     """
 
 
+@cache
 def _scored_changes_sql() -> Template:
     """Add each event's impact, the launch or stop that it came with, and `change_key`.
 
