@@ -181,20 +181,25 @@ def spent(look: Look) -> float:
 
 
 def test_an_export_of_two_million_ads_against_copy(address: str) -> None:
+    """One pair of times is noisy, so the median of three pairs counts."""
     engine = make_engine(address, application="bench", pool_size=1, read_only=True)
-    with psycopg.connect(libpq(address)) as server, server.cursor() as cursor:
-        start = perf_counter()
-        with cursor.copy("COPY (SELECT * FROM ads WHERE domain = %s) TO STDOUT", [HUGE]) as rows:
-            assert sum(map(len, rows))
-        copied = perf_counter() - start
-    start, first, largest = perf_counter(), 0.0, 0
-    for part in export_ads(engine, ExportSelection(DomainName(HUGE)), FileFormat.CSV):
-        first = first or perf_counter() - start
-        largest = max(largest, len(part))
-    exported = perf_counter() - start
+    rates, first, largest = [], 0.0, 0
+    for _pair in range(3):
+        with psycopg.connect(libpq(address)) as server, server.cursor() as cursor:
+            start = perf_counter()
+            with cursor.copy(
+                "COPY (SELECT * FROM ads WHERE domain = %s) TO STDOUT", [HUGE]
+            ) as rows:
+                assert sum(map(len, rows))
+            copied = perf_counter() - start
+        start, first = perf_counter(), 0.0
+        for part in export_ads(engine, ExportSelection(DomainName(HUGE)), FileFormat.CSV):
+            first = first or perf_counter() - start
+            largest = max(largest, len(part))
+        rates.append(copied / (perf_counter() - start))
     engine.dispose()
     print(
-        f"\npages, export: {copied / exported:.2f} of the rate of COPY, first part after"
+        f"\npages, export: {median(rates):.2f} of the rate of COPY, first part after"
         f" {first * 1000:.0f} ms, {largest / 2**20:.1f} MiB held at most"
     )
-    assert copied / exported > MIN_EXPORT_RATE
+    assert median(rates) > MIN_EXPORT_RATE
