@@ -20,7 +20,7 @@ from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import flush
 from tests.support.source import ROOT
 
-MIN_SPEED = 0.9
+MIN_SPEED = 1.0
 """As a multiple of the earlier release's pages per CPU second."""
 TURNS, WARM_UP_TURNS, PAGES_PER_TURN = 10, 3, 2
 

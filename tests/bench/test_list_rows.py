@@ -8,6 +8,7 @@ from datetime import timedelta
 
 import pytest
 
+from ppcfetch.lists.summary import store_missing_summaries
 from tests.bench.request_cost import Request, open_releases, with_key, with_session
 from tests.support.long_lists import grow_list_unseen
 from tests.support.rivals import SHOPS, recent_week, store_rival_list, store_rivals, watch_shops
@@ -17,17 +18,17 @@ PAIRS, WARM_UPS = 7, 2
 
 # Each limit is a multiple of the earlier release's CPU time.
 LIST_LIMITS = {
-    "the page": ("/lists/{list}", 1.1),
-    "the report": ("/lists/{list}/report", 1.1),
-    "a week's rows in the API": ("/api/v1/lists/{list}?{week}", 1.1),
-    "a week's rows as a file": ("/lists/{list}/domains.csv?{week}", 1.1),
+    "the page": ("/lists/{list}", 0.88),
+    "the report": ("/lists/{list}/report", 0.88),
+    "a week's rows in the API": ("/api/v1/lists/{list}?{week}", 0.92),
+    "a week's rows as a file": ("/lists/{list}/domains.csv?{week}", 0.92),
 }
 PAGE_LIMITS = {
-    "a domain's page": (f"/domains/{SHOPS[1]}", 1.1),
-    "the inbox": ("/", 1.1),
+    "a domain's page": (f"/domains/{SHOPS[1]}", 0.95),
+    "the inbox": ("/", 0.95),
 }
-BUSY_WEEK_LIMIT = 1.1
-GROWN_LIST_LIMIT = 1.15
+BUSY_WEEK_LIMIT = 1.05
+GROWN_LIST_LIMIT = 1.1
 
 
 @pytest.fixture
@@ -62,6 +63,7 @@ def test_lists_of_4_and_20_rivals_a_domain_and_the_inbox(site, releases):
             limits.append((f"{name} of {rivals} rivals", request, limit))
     for name, (path, limit) in PAGE_LIMITS.items():
         limits.append((name, as_ada(site, path), limit))
+    store_missing_summaries(site.engine)  # Workers do this after each check.
     site.run("ANALYZE")
 
     assert releases.over_limits("main pages", limits, pairs=PAIRS, warm_ups=WARM_UPS) == {}

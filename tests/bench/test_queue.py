@@ -26,7 +26,7 @@ JOBS = 2_000
 ROUNDS = 3
 TURNS, JOBS_PER_TURN = 30, 500
 MESSAGES = 150
-MIN_SPEED = 0.85
+MIN_SPEED = 0.9
 """The part of the earlier release's jobs a second that the queue must reach."""
 MIN_RATIO = 0.25
 MAX_START = 4

@@ -36,14 +36,14 @@ PAGES_OF_A_USER = {
     "a search": ("/search?q=sofa", 25, (".ads", "#archive")),
 }
 PAGES_OF_A_LIST = {
-    "a list": ("/lists/{list}", 131, (".timelines", ".move", ".offers del", "#payers", "#saved")),
+    "a list": ("/lists/{list}", 80, (".timelines", ".move", ".offers del", "#payers", "#saved")),
     "its report": (
         "/lists/{list}/report",
-        107,
+        80,
         ("#comparison", "#changes", "#offers", "#mentions"),
     ),
-    "a week's file": ("/lists/{list}/domains.csv?{week}", 53, ("cut a price",)),
-    "a week in the API": ("/api/v1/lists/{list}?{week}", 53, ("cut a price",)),
+    "a week's file": ("/lists/{list}/domains.csv?{week}", 37, ("cut a price",)),
+    "a week in the API": ("/api/v1/lists/{list}?{week}", 37, ("cut a price",)),
 }
 MORE_FOR_20_RIVALS = {"its report": 1}
 """A report shows only its first rivals in detail, and selects the others' changes separately."""
