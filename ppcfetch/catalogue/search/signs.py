@@ -31,8 +31,11 @@ def matches_with_signs(term: SearchTerm, text: str) -> bool:
     required_signs = signs_in(term.typed)
     if not required_signs:
         return term.is_in(text)
+    # A sign may also be as far from the words as it was typed, as in "€ ~ 20".
+    distance = _MAX_SIGN_DISTANCE
+    for begin, end in term.spans_in(term.typed):
+        distance = max(distance, begin, len(term.typed) - end)
     return any(
-        required_signs
-        <= signs_in(text[max(0, begin - _MAX_SIGN_DISTANCE) : end + _MAX_SIGN_DISTANCE])
+        required_signs <= signs_in(text[max(0, begin - distance) : end + distance])
         for begin, end in term.spans_in(text)
     )

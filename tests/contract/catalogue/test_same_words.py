@@ -171,6 +171,11 @@ def word_and_text(draw):
 ANY_WORD = st.text(st.characters(codec="utf-8", min_codepoint=1), max_size=8)
 
 
+@pytest.mark.parametrize("phrase", ["€ ~ 20 tents", "Tents 20 ... %", "%#:00"])
+def test_a_phrase_finds_itself_however_far_its_sign_is_from_its_words(connection, phrase):
+    assert finds(connection, f'"{phrase}"', f"Buy {phrase.upper()} now")
+
+
 @pytest.mark.proof
 @settings(max_examples=150)
 @given(word_and_text() | ANY_WORD.map(lambda word: (word, f"Buy {word} now")))
