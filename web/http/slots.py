@@ -87,7 +87,7 @@ class Slots:
 
 def _refusal() -> TooManyRequests:
     structlog.get_logger().warning("http.busy")
-    message = _("Too many large requests are running. Please try again in {}.")
+    message = _("The site is busy with long lists or downloads. Please try again in {}.")
     return TooManyRequests(message.format(duration(RETRY_AFTER)), retry_after=RETRY_AFTER.seconds)
 
 

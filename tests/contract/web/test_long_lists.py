@@ -19,7 +19,7 @@ from web.assistants.answers import MAX_ITEMS
 from web.http.long_lists import MAX_SHORT_BODY_BYTES, MAX_SHORT_LIST
 from web.http.slots import Slots
 
-BUSY = "Too many large requests are running. Please try again in 10 seconds."
+BUSY = "The site is busy with long lists or downloads. Please try again in 10 seconds."
 COSTLY_SLOTS = "ppcfetch.costly_slots"
 NEVER_WAITING = {
     "api.delete_list",
