@@ -108,6 +108,7 @@ def test_thirty_requests_for_a_long_list_leave_the_site_to_others(site, open_cli
                 f" {statuses[200]} requests were served and {statuses[429]} refused"
             )
             assert set(statuses) == {200, 429}
-            assert all(one.headers["Retry-After"] for one in responses if one.status_code == 429)
+            refusals = [response for response in responses if response.status_code == 429]
+            assert all(refusal.headers["Retry-After"] for refusal in refusals)
             assert [sheet.status_code for sheet in sheets] == [200] * SHEETS
     assert max(slowest.values()) < MAX_PAGE_SECONDS

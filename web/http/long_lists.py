@@ -35,7 +35,8 @@ def wait_for_news(user_id: int, list_id: int | None = None) -> None:
 
 def wait_for_search(query: str) -> None:
     """Wait if a search query names lists with many domains, as in `tents list:Shops`."""
-    lists = [one.value for one in SearchWords.parse(query).filters if one.name == LIST_FILTER]
+    filters = SearchWords.parse(query).filters
+    lists = [filter_.value for filter_ in filters if filter_.name == LIST_FILTER]
     if lists and (user := current_user()):
         wait_if_many(services().catalogue.read(count_listed_domains, user.id, lists), user.id)
 

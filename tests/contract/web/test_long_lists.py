@@ -190,7 +190,7 @@ def test_a_process_streams_two_downloads_at_once(site):
     with browser.get(ads, buffered=False) as first, browser.get(evidence, buffered=False) as second:
         third = browser.get(ads)
 
-    assert [one.status_code for one in (first, second, third)] == [200, 200, 429]
+    assert [response.status_code for response in (first, second, third)] == [200, 200, 429]
     assert third.headers["Retry-After"] == "10"
     assert browser.get(evidence).status_code == 200
 
