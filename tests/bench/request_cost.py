@@ -66,6 +66,15 @@ def with_key(key):
     return {"Authorization": f"Bearer {key}"}
 
 
+def series_lengths(rounds):
+    """Return the rounds of a measurement, and of the one that replaces it if it misses its limit.
+
+    A shared machine's speed can halve within seconds. That can spoil a short series, but hardly a
+    long one.
+    """
+    return rounds, 3 * rounds
+
+
 def cpu_of(site, action):
     """Return the milliseconds that an action takes here and in the site's database processes."""
 
@@ -120,10 +129,11 @@ class Releases:
         """Print the cost of each `(name, request, limit)`; return the ratios above their limits."""
         over = {}
         for name, request, limit in limits:
-            cost = self.compare(request, pairs=pairs, warm_ups=warm_ups)
-            assert cost.statuses == cost.earlier_statuses == {200}, name
-            if cost.ratio > limit:  # A disturbance can spoil a short series, but hardly a long one.
-                cost = self.compare(request, pairs=3 * pairs, warm_ups=0)
+            for length in series_lengths(pairs):
+                cost = self.compare(request, pairs=length, warm_ups=warm_ups)
+                assert cost.statuses == cost.earlier_statuses == {200}, name
+                if cost.ratio <= limit:
+                    break
             print(f"\n{title}, {name}: {cost}; the limit is {limit}")
             if cost.ratio > limit:
                 over[name] = cost.ratio
